@@ -64,9 +64,10 @@ export const CONTROLLERS_FLAGS = {
     "controllers",
   ],
   "duration": [
-    seconds,
-    "24h",
-    "virtual time after which a run with controllers ends, if there is still activity",
+    optional(seconds),
+    "",
+    "virtual time after which a run with controllers ends (default: when the given Jobs and Pods " +
+    "have ended; 24h for endless activity)",
     "durationSeconds",
   ],
 } as const;

@@ -87,7 +87,7 @@ export const COST_FLAGS = {
     optional(choice(["save", "lose"])),
     "",
     "an evicted or migrated job saves its work, or loses that since its last checkpoint " +
-    "(default: save for queue policies, lose for others)",
+    "(default: lose)",
   ],
   "checkpoint-every": [optional(millis), "", "work between two checkpoints (default: none)"],
   "checkpoint-cost": [optional(millis), "", "delay of a job for each checkpoint"],

@@ -100,7 +100,7 @@ function generate(nodeCount: number, jobCount: number, load: number | null): Wor
       });
     }
   }
-  return { nodes, pods };
+  return { nodes, pods, costs: { savesOnEviction: true } };
 }
 
 /** openb's default pods on its first four G2 nodes with 8 GPUs: about 3,000 pods wait. */

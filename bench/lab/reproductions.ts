@@ -87,7 +87,7 @@ async function reproduceHelios(directory: string): Promise<DataItem[]> {
   const clusters: Workload[] = [];
   for (const [workload, machines] of Object.entries(VENUS_NODES)) {
     const trace = await read(directory, { workload, machines, period: SEPTEMBER });
-    clusters.push({ ...trace, costs: { restartMillis: 40_000 } });
+    clusters.push({ ...trace, costs: { savesOnEviction: true, restartMillis: 40_000 } });
   }
   const items: DataItem[] = [];
   for (const { name, policy, completion, waiting } of VENUS) {

@@ -46,8 +46,9 @@ export interface Costs {
   readonly migrationMillis: number;
 }
 
+/** As in a cluster, where a stopped pod starts over. */
 export const DEFAULT_COSTS: Costs = {
-  savesOnEviction: true,
+  savesOnEviction: false,
   checkpointEveryMillis: Infinity,
   checkpointMillis: 0,
   restartMillis: 0,

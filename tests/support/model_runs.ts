@@ -11,7 +11,10 @@ import { ownFile } from "./own_tables.ts";
 export const moduleOf = (members: string, name = "it.js") =>
   ownFile(name, `let state; export default { ${members} };`);
 
-/** @param policy a built-in name, or members */
+/**
+ * Unless the trace says otherwise, evicted jobs save their work.
+ * @param policy a built-in name, or members
+ */
 export async function simulate(
   trace: Workload,
   policy: string,
@@ -19,7 +22,7 @@ export async function simulate(
   seed = 1,
 ): Promise<RunResult> {
   const experiment: WorkloadExperiment = {
-    trace,
+    trace: { ...trace, costs: { savesOnEviction: true, ...trace.costs } },
     policies: await findPolicySources([/^[\w-]+$/.test(policy) ? policy : moduleOf(policy)]),
     model: model === "" ? undefined : await findModel(moduleOf(model, "model.js")),
     ...{ seeds: [seed], demandPercent: null, scale: 1, hasPodTimes: true },

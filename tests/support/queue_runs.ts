@@ -69,7 +69,7 @@ export interface Recorded {
   readonly starts: Readonly<Record<string, number>>;
 }
 
-/** @param more replaces parts of the workload */
+/** @param more replaces parts of the workload; unless it says otherwise, evicted jobs save their work */
 export function attempt(
   policy: QueuePolicy,
   nodes: readonly NodeRow[],
@@ -96,7 +96,8 @@ export function attempt(
       return returned;
     },
   };
-  const workload = { nodes, pods: jobs.flatMap(podsOf), ...more };
+  const costs = { savesOnEviction: true, ...more.costs };
+  const workload = { nodes, pods: jobs.flatMap(podsOf), ...more, costs };
   const result = run({ workload, policy: fromModule("test", recording), seed: 1, typicalPods: [] });
   return { result, history, starts };
 }

@@ -5,7 +5,6 @@
  */
 import {
   type Action,
-  DEFAULT_COSTS,
   type Driver,
   type Effect,
   type Job,
@@ -101,8 +100,7 @@ export class PolicyQueue {
     const { scheduler, policy, profiles } = this.#options = options;
     this.#scheduler = scheduler;
     const [profile] = profiles.values();
-    const costs = { ...DEFAULT_COSTS, savesOnEviction: false };
-    this.#driver = new PolicyDriver(scheduler.placer, { policy, profile, costs });
+    this.#driver = new PolicyDriver(scheduler.placer, { policy, profile });
     this.#adopt(pods, nowMillis);
     scheduler.divert = (entry, nowMillis) => this.#take(entry, nowMillis);
   }

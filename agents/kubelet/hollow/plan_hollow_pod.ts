@@ -56,7 +56,32 @@ export function planPod(pod: Pod, place: PodPlace): PodAction {
   if (ready?.status !== (gates ? "True" : "False") || !isReported(pod)) {
     return { kind: "report", status: runningStatus(pod, place), started: false };
   }
-  return planExit(pod, place);
+  return withDeadline(planExit(pod, place), pod, place);
+}
+
+/** A pod fails at its `activeDeadlineSeconds`, unless its containers exit until then. */
+function withDeadline(exit: PodAction, pod: Pod, place: PodPlace): PodAction {
+  const { activeDeadlineSeconds } = pod.spec;
+  if (activeDeadlineSeconds === undefined) return exit;
+  const { nowMillis } = place;
+  const startedMillis = exactly(parseMillis(pod.status?.startTime), place);
+  const millis = startedMillis + 1000 * Number(activeDeadlineSeconds) - nowMillis;
+  if (Number.isNaN(millis) || exit.kind === "report" && (millis > 0 || !exit.started)) return exit;
+  if (millis > 0) {
+    return exit.kind === "wait" && exit.millis < millis ? exit : { kind: "wait", millis };
+  }
+  const status = {
+    ...exitedStatus(pod, { exitCode: TERMINATED, restarts: false, nowMillis }),
+    reason: "DeadlineExceeded",
+    message: "Pod was active on the node longer than the specified deadline",
+  };
+  return { kind: "report", started: false, status };
+}
+
+/** After a restart of the containers, the exact time is that of another run. */
+function exactly(storedMillis: number, { startedMillis = NaN }: PodPlace): number {
+  const isSame = startedMillis >= storedMillis && startedMillis < storedMillis + 1000;
+  return isSame ? startedMillis : storedMillis;
 }
 
 /** Clients wait for a deleted pod to become unready, which a kubelet reports before it removes it. */
@@ -96,15 +121,15 @@ function boundSince(pod: Pod): number {
 }
 
 /** Containers of a pod with a duration exit together. */
-function planExit(pod: Pod, { nowMillis, startedMillis: exact = NaN }: PodPlace): PodAction {
+function planExit(pod: Pod, place: PodPlace): PodAction {
+  const { nowMillis } = place;
   const isOfJob = pod.metadata.ownerReferences?.some(({ kind }) => kind === "Job") === true;
   const runMillis = annotatedRunMillis(pod) ?? (isOfJob ? 0 : NaN);
   if (!(runMillis >= 0)) return { kind: "none" };
   const [first] = pod.status?.containerStatuses ?? [];
   const storedMillis = parseMillis(first?.state?.running?.startedAt);
   if (Number.isNaN(storedMillis)) return { kind: "none" };
-  // After a restart of the containers, the exact time is that of an earlier run.
-  const startedMillis = exact >= storedMillis && exact < storedMillis + 1000 ? exact : storedMillis;
+  const startedMillis = exactly(storedMillis, place);
   // A pod that restarts continuously must not keep the cluster busy.
   const least = first.restartCount > 0 ? 1000 : 0;
   const wait = startedMillis + Math.max(runMillis, least) - nowMillis;

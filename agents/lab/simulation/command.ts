@@ -51,7 +51,7 @@ export interface SimulateOptions extends ResultFiles, WorkloadChanges {
    * run.
    */
   readonly controllers?: boolean;
-  readonly durationSeconds?: number;
+  readonly durationSeconds?: number | null;
   /**
    * Shows all metrics, with effect sizes; otherwise those that are 0 for every policy are omitted.
    */
@@ -59,8 +59,6 @@ export interface SimulateOptions extends ResultFiles, WorkloadChanges {
   /** The command line, for reproducing the results. */
   readonly command: string;
 }
-
-const DAY_SECONDS = 86_400;
 
 /**
  * @returns the exit code: 1 if the results of a policy are not valid
@@ -190,7 +188,8 @@ async function load(options: SimulateOptions): Promise<Loaded> {
   }
   const { loadObjects } = await import("./controllers/load_objects.ts");
   const { objects, ...loaded } = await loadObjects(source);
-  const limitMillis = (options.durationSeconds ?? DAY_SECONDS) * 1000;
+  const { durationSeconds = null } = options;
+  const limitMillis = durationSeconds === null ? null : durationSeconds * 1000;
   return { ...loaded, cluster: { objects, limitMillis } };
 }
 

@@ -30,8 +30,8 @@ export interface WorkloadExperiment extends Sampling {
    */
   readonly cluster?: {
     readonly objects: readonly TimedObject[];
-    /** Virtual time after which a run ends, if there is still activity. */
-    readonly limitMillis: number;
+    /** See `ClusterRunInput`. */
+    readonly limitMillis: number | null;
   };
 }
 

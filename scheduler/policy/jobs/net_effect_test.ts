@@ -4,7 +4,6 @@ import { nodeOf, podsOf, type TestJob } from "../../../tests/support/queue_runs.
 import {
   buildProfile,
   type Cluster,
-  DEFAULT_COSTS,
   EMPTY_POD,
   type Job,
   PolicyDriver,
@@ -18,11 +17,9 @@ function setUp(...wanted: Omit<TestJob, "at" | "seconds">[]) {
   for (const name of ["n1", "n2"]) scheduler.setNode(nodeOf(name, 4, 2), 0);
   let [nowMillis, schedule] = [0, (_: Cluster): unknown => null];
   const policy = { schedule: (cluster: Cluster) => void schedule(cluster) };
-  const costs = { ...DEFAULT_COSTS, savesOnEviction: false };
   const driver = new PolicyDriver(scheduler.placer, {
     policy,
     profile: buildProfile(profileOf(policy)),
-    costs,
   });
   const jobs: Job[] = wanted.map((job) => {
     const pods = podsOf({ ...job, at: 0, seconds: 100 })

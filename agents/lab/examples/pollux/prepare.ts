@@ -45,6 +45,7 @@ const experiment = {
       ...readCsv(join(simulator, "workloads", file)).map(jobOf),
     ]),
     model: own("model.ts"),
+    onEviction: "save",
     startCost: "30s",
     restartCost: "30s",
   })),

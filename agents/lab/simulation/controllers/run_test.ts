@@ -53,13 +53,13 @@ const image = (name: string) => ({
 /** Ninety percent of each container's requests. */
 const USAGE = { "balsa/usage-cpu": "900m" };
 
-async function run(objects: readonly Draft[], hours: number, seed = 1): Promise<RunResult> {
+async function run(objects: readonly Draft[], hours: number | null, seed = 1): Promise<RunResult> {
   const found = objects.map((object, line) => ({ object: object as never, file: "test", line }));
   const loaded = fromObjects(found);
   assert.deepEqual(loaded.skipped, []);
   return await runCluster({
     ...loaded,
-    limitMillis: hours * HOUR_MILLIS,
+    limitMillis: hours && hours * HOUR_MILLIS,
     policy: POLICIES[0],
     seed,
     typicalPods: [],
@@ -216,4 +216,29 @@ Deno.test("a failed creation is reported once, with the name of its controller",
   assert.equal(pods, 0);
   assert.equal(warnings?.length, 1);
   assert.match(warnings[0], /^Job default\/job: .*no PriorityClass with name missing/);
+});
+
+Deno.test("without a limit, only endless activity is cut off after a day", async () => {
+  const long = job({}, "48h");
+  const short = { ...job({}, "1h"), metadata: { name: "short", ...times("50h") } };
+  const { jobs } = await run([node("n"), long, short], null);
+  assert.deepEqual([jobs!.ended, Math.round(jobs!.makespanSeconds / 3600)], [2, 51]);
+  const daily = {
+    ...{ apiVersion: "batch/v1", kind: "CronJob", metadata: { name: "daily" } },
+    spec: { schedule: "30 1 * * *", jobTemplate: { spec: job({}, "5m").spec } },
+  };
+  assert.equal((await run([node("n"), daily], null)).jobs!.ended, 1);
+  assert.equal((await run([node("n"), daily, long], null)).jobs!.ended, 3);
+  const stuck = job({}, "1h", { nodeSelector: { no: "node" } });
+  assert.equal((await run([node("n"), daily, stuck], null)).unschedulable, 1);
+});
+
+Deno.test("a pod fails at its activeDeadlineSeconds", async () => {
+  for (const duration of ["1000s", "1h"]) {
+    const limited = job({ backoffLimit: 0 }, duration, { activeDeadlineSeconds: 100 });
+    assert.equal(Math.round((await run([node("n"), limited], null)).jobs!.makespanSeconds), 100);
+  }
+  const { spec } = template(undefined, { activeDeadlineSeconds: 100 });
+  const endless = { apiVersion: "v1", kind: "Pod", metadata: { name: "endless" }, spec };
+  assert.equal(Math.round((await run([node("n"), endless], null)).jobs!.makespanSeconds), 100);
 });

@@ -32,9 +32,7 @@ export class PlacementDispatcher implements Dispatcher {
     const { costs } = run.workload;
     this.#run = run;
     this.#backlog = new Backlog(run.scheduler.table, run.profile);
-    this.#costs = costs === undefined && !hasSpeeds
-      ? null
-      : { ...DEFAULT_COSTS, savesOnEviction: false, ...costs };
+    this.#costs = costs === undefined && !hasSpeeds ? null : { ...DEFAULT_COSTS, ...costs };
   }
 
   submit(job: readonly number[], nowMillis: number): void {

@@ -69,10 +69,10 @@ function ownColumnsOf(row: Row, table: TableLayout): string[] {
 
 function nodeReader({ builder }: TraceInput, first: Row, path: string): (row: Row) => void {
   const own = ownColumnsOf(first, OPENB_NODES);
-  const labelsOf = labelReader(path, { own, known: OPENB_NODES.columns }, builder.notes);
+  const labelsOf = labelReader(path, { first, own, known: OPENB_NODES.columns }, builder.notes);
   if (!first.has("gpu")) builder.notes.add("without the column gpu, nodes have no GPUs");
   return (row) => {
-    const count = row.has("gpu") ? row.whole("gpu") : 0;
+    const count = row.optionalWhole("gpu") ?? 0;
     const gpus = count > 0 && { gpus: { count, model: row.text("model") } };
     builder.addNode(nodeOf(row.name("sn"), amountsOf(row), { labels: labelsOf(row), ...gpus }));
   };
@@ -83,7 +83,7 @@ function podReader(input: TraceInput, first: Row, path: string): (row: Row) => v
   const { builder, builder: { notes } } = input;
   const times = Object.entries(TIME_COLUMNS).flatMap(([name, it]) => first.has(it) ? [] : name);
   const own = ownColumnsOf(first, OPENB_PODS).filter((name) => !times.includes(name));
-  const labelsOf = labelReader(path, { own, known: OPENB_PODS.columns }, notes);
+  const labelsOf = labelReader(path, { first, own, known: OPENB_PODS.columns }, notes);
   return (row) => {
     const pod = {
       name: row.name("name"),

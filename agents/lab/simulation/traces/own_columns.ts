@@ -1,21 +1,32 @@
 /** The columns that users can add to their tables of nodes, pods and jobs. */
 import { basename } from "node:path";
 import type { Labels } from "../../../../scheduler/mod.ts";
+import { StartupError } from "../../../machine/startup_error.ts";
 import { parseAfter } from "../engine/dependencies.ts";
 import { type Row, Unreadable } from "./table.ts";
 import type { TracedPod } from "./workload_builder.ts";
 
 /** Those that `attributesOf` reads. */
-export const ATTRIBUTES = ["after", "estimate", "gang", "min_pods", "priority", "spot", "tenant"];
+export const ATTRIBUTES = [
+  "after",
+  "estimate",
+  "gang",
+  "min_pods",
+  "priority",
+  "spot",
+  "tenant",
+  "time_limit",
+];
 
 /** Errors: throws Unreadable. */
 export function attributesOf(row: Row): Partial<TracedPod> {
-  const estimateSeconds = row.optionalNumber("estimate");
+  const limitMillis = row.optionalMillis("time_limit") ?? undefined;
   return {
     after: parseAfter(row.text("after")),
     gang: row.text("gang"),
     minPods: row.optionalWhole("min_pods") ?? undefined,
-    estimateMillis: estimateSeconds === null ? undefined : Math.round(estimateSeconds * 1000),
+    estimateMillis: row.optionalMillis("estimate") ?? undefined,
+    limitMillis,
     tenant: row.text("tenant"),
     priority: row.optionalWhole("priority") ?? undefined,
     isSpot: isSpot(row.text("spot")),
@@ -33,14 +44,59 @@ export function gpuModelsOf(row: Row): string[] {
   return row.text("gpu_spec").split("|").filter((model) => model !== "");
 }
 
-/** Unknown columns become labels. A note names them, as one can be a misspelled known column. */
+const GPU_MODEL = /gpu_?(model|type|kind|product|spec)/;
+const GPU_COUNT = /gpu(?!_?(model|type|kind|product|spec))|(^|_|alloc|req)gres(_|$)|accelerator/;
+
+/** Known columns with their alternatives and units, and the names that users give them instead. */
+const LOOKALIKES: readonly (readonly [columns: readonly string[], unit: string, RegExp])[] = [
+  [["gpu_spec"], "", GPU_MODEL],
+  [["model"], "", GPU_MODEL],
+  [["gpus"], "", GPU_COUNT],
+  [["gpu"], "", GPU_COUNT],
+  [["gpu_milli"], "thousandths of each GPU", /gpu_?(share|frac|percent)/],
+  [["cpus", "cpu_milli"], "", /cpu|(^|_)n?(cores?|procs?|processors?)(_|$)/],
+  [["memory_mib"], "MiB", /^(?!.*gpu).*(memory|(^|_|req)(mem|ram)(_|$))/],
+  [
+    ["estimate", "time_limit"],
+    "seconds",
+    /estimat|(^|_)est_|time_?limit|wall_?(time|clock)|req\w*time/,
+  ],
+  [["pods"], "", /^(n|num|number_of)?_?(nodes|workers|replicas|pods)$|^(node|worker)_(num|count)$/],
+  [["creation_time", "arrival"], "seconds", /arr?iv|submi/],
+  [["deletion_time", "duration"], "seconds", /durat|run_?time/],
+  [["priority"], "", /^prio/],
+  [["after"], "", /^depend/],
+];
+
+export interface OwnColumns {
+  /** The first row of the file. */
+  readonly first: Row;
+  readonly own: readonly string[];
+  readonly known: readonly string[];
+}
+
+/** Errors: throws StartupError if a known column is absent, and an unknown one resembles it. */
+function checkNames(path: string, { first, own, known }: OwnColumns): void {
+  for (const [columns, unit, pattern] of LOOKALIKES) {
+    if (!known.includes(columns[0]) || columns.some((it) => first.has(it))) continue;
+    const name = own.find((it) => pattern.test(it));
+    if (name === undefined) continue;
+    throw new StartupError(
+      `${path}: the column ${name} is unknown, and would only be a label; rename it to ` +
+        `${columns.join(" or ")}${unit && ` (${unit})`}, or add an empty column ${columns[0]}`,
+    );
+  }
+}
+
+/** Unknown columns become labels, and a note names them. Errors: throws StartupError. */
 export function labelReader(
   path: string,
-  { own, known }: Readonly<Record<"own" | "known", readonly string[]>>,
+  columns: OwnColumns,
   notes: Set<string>,
 ): (row: Row) => Labels | undefined {
-  const file = basename(path);
+  const [file, { own, known }] = [basename(path), columns];
   if (own.length === 0) return () => undefined;
+  checkNames(path, columns);
   notes.add(
     `${file}: read as labels: ${own.join(", ")}; the known columns are ${known.join(", ")}`,
   );

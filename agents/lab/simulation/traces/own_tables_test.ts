@@ -25,9 +25,9 @@ function traceWith(columns: string, cells: string) {
 }
 
 Deno.test("unknown columns of a table of pods are named, with the known ones", async () => {
-  const { assumptions = [] } = await traceWith("arival,Length", "5,60");
+  const { assumptions = [] } = await traceWith("Deadline,Length", "5,60");
   assert.equal(assumptions.length, 1);
-  assert.match(assumptions[0], /^pods\.csv: read as labels: arival, length; .*creation_time/);
+  assert.match(assumptions[0], /^pods\.csv: read as labels: deadline, length; .*creation_time/);
   const [nodes, pods] = ["nodes.csv", "pods.csv"].map((name) => join(directory, name));
   const { workload } = await loadWorkload({ kind: "tables", nodes, pods });
   assert.deepEqual(workload.assumptions, assumptions);
@@ -151,4 +151,39 @@ Deno.test("milliseconds, a spreadsheet's dates and priorities get a note with th
   assert.match(await notesOf("0,60,0", "864000000,60,0"), /arrivals span 27 years/);
   assert.match(await notesOf("45292.5,60,0", "45299.25,60,0"), /spreadsheet's dates, multiply/);
   assert.match(await notesOf("0,60,0", "1,60,1"), /evict pods with a lower value; rename/);
+});
+
+Deno.test("a column that resembles an absent one is rejected by its name", async () => {
+  const cases = {
+    ...{ gpu_count: "gpus", ngpus: "gpus", gpu_type: "gpu_spec", memory_gb: "memory_mib" },
+    ...{ walltime: "estimate", num_nodes: "pods", prio: "priority" },
+  };
+  for (const [name, known] of Object.entries(cases)) {
+    await assert.rejects(
+      load(`arrival,duration,cpus,${name}`, "0,1,1,8"),
+      new RegExp(`the column ${name} is unknown.* rename it to ${known}`),
+    );
+    const { pods } = await load(`arrival,duration,cpus,${name},${known}`, "0,1,0,8,");
+    assert.deepEqual(pods[0].labels, { [name]: "8" });
+  }
+  await assert.rejects(load("arrival,duration,gpus,cpu", "0,1,1,8"), /column cpu is unknown/);
+  await assert.rejects(load(`${POD},arival`, "p,1,1,0,0,5"), /column arival is unknown/);
+  const nodes = pathOf("nodes.csv", "sn,cpu_milli,memory_mib,gpu_count\nn,1,1,8");
+  await assert.rejects(
+    loadWorkload({ kind: "tables", nodes, pods: pathOf("pods.csv", `${POD}\np,1,1,0,0`) }),
+    /column gpu_count is unknown.* rename it to gpu,/,
+  );
+  const healthy = "deadline,model,member,gpu_memory,score,program,test_set,user";
+  assert.equal((await load(`arrival,duration,gpus,${healthy}`, "0,1,1")).pods.length, 1);
+});
+
+Deno.test("a job has its share and its time limit; empty amounts and clock times are read", async () => {
+  const { pods } = await load(
+    "arrival,duration,gpus,gpu_milli,time_limit,estimate",
+    ...["0,1:00:00,1,500,,", "0:00:01,100,,,60,", "2,,1,1000,1-00:00:00,5"],
+  );
+  assert.deepEqual(
+    pods.map((it) => [it.arrivalMillis, gpuMilliOf(it), it.durationMillis, it.estimateMillis]),
+    [[0, 500, 3_600_000, undefined], [1000, 0, 60_000, 60_000], [2000, 1000, 86_400_000, 5000]],
+  );
 });

@@ -120,6 +120,19 @@ export class Row {
     return number;
   }
 
+  /** Reads seconds, or `[days-]hours:minutes:seconds`; null = missing. */
+  optionalMillis(column: string): number | null {
+    const text = this.text(column);
+    if (!text.includes(":")) {
+      const seconds = this.optionalNumber(column);
+      return seconds && Math.round(1000 * seconds);
+    }
+    const match = CLOCK_TIME.exec(text) ??
+      fail(`${column} is ${JSON.stringify(text)}, not seconds or a time such as 1:30:00`);
+    const [, days, hours, minutes, seconds] = Array.from(match, (part) => Number(part ?? 0));
+    return Math.round((((days * 24 + hours) * 60 + minutes) * 60 + seconds) * 1000);
+  }
+
   /** Additional columns with a prefix, each with the rest of its name. */
   *columnsLike(start: string): Generator<readonly [rest: string, column: string]> {
     for (const column of this.#columns.keys()) {
@@ -146,6 +159,9 @@ export class Row {
     throw new Unreadable(`${column} is ${JSON.stringify(text)}, not a whole number`);
   }
 }
+
+/** As Slurm, spreadsheets, Python and pandas write it. With one colon, the unit would be unclear. */
+const CLOCK_TIME = /^(?:(\d{1,6})(?:-| days?,? ))?(\d{1,9}):([0-5]\d):([0-5]\d(?:\.\d+)?)$/;
 
 /** Numbers in which `.` or `,` can be a thousands separator or a decimal separator. */
 const THOUSANDS = /^[1-9]\d{0,2}[.,]\d{3}$/;

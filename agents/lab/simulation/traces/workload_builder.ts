@@ -52,6 +52,8 @@ export interface TracedPod
   readonly arrivalMillis: number;
   /** null = the pod never ends. */
   readonly durationMillis: number | null;
+  /** The pod ends after this time at the latest. It is also its estimate, unless it has another. */
+  readonly limitMillis?: number;
 }
 
 export interface ReadOptions {
@@ -130,8 +132,10 @@ export class WorkloadBuilder {
 
   /** Errors: throws Unreadable if the pod differs from its gang. */
   addPod(pod: TracedPod): void {
-    const { name, count = 1, arrivalMillis, durationMillis, gang, tenant, isSpot } = pod;
-    const { estimateMillis, minPods, after, jobLabels } = pod;
+    const { name, count = 1, arrivalMillis, gang, tenant, isSpot, limitMillis } = pod;
+    const { estimateMillis = limitMillis, minPods, after, jobLabels } = pod;
+    const isCut = limitMillis !== undefined && limitMillis < (pod.durationMillis ?? Infinity);
+    const durationMillis = isCut ? limitMillis : pod.durationMillis;
     if (gang) this.#joinGang(gang, pod);
     if (isSpot) this.preempt();
     this.addPods({
