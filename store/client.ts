@@ -45,7 +45,6 @@ import {
 } from "./wire/etcd/decode.ts";
 
 export type { ClientDeps, RemoteStoreConfig } from "./client/endpoints.ts";
-export type { ClientPorts, MembersAnswer } from "./former_names.ts";
 export { askMembers, type ClusterMember, type MembersResponse } from "./client/members.ts";
 export { readSnapshot, type RemoteSnapshot } from "./client/save_snapshot.ts";
 export { denoDeps } from "./deno_runtime.ts";

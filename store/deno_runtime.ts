@@ -16,8 +16,6 @@ export interface StoreDeps {
   readonly log: Log;
   /** Default TCP. */
   readonly network?: PeerNetwork;
-  /** @deprecated Has no effect: the member's thread serves all connections. */
-  readonly socketThreads?: number;
 }
 
 /**

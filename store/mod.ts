@@ -18,7 +18,6 @@ export type * from "./store.ts";
 export { type LatestValues, readLatestValues, type SnapshotValue } from "./bolt/latest_values.ts";
 export type { StoreDeps } from "./deno_runtime.ts";
 export { denoDeps } from "./deno_runtime.ts";
-export { denoPorts, type StorePorts } from "./former_names.ts";
 export type { StoreConfig, StoreOptions, TlsFiles } from "./member/config.ts";
 export { validateConfig, withDefaults } from "./member/config.ts";
 export { MemberError, type MemberErrorKind } from "./member/member_error.ts";

@@ -15,7 +15,7 @@ import { runControllerManager } from "../agents/controller_manager/run.ts";
 import { runKubeScheduler } from "../agents/kube_scheduler/run.ts";
 import { runKubelet } from "../agents/kubelet/run.ts";
 import { KubeletDirectory } from "../agents/up/node/nodes.ts";
-import { denoPorts, openStore, type Store } from "../store/mod.ts";
+import { denoDeps, openStore, type Store } from "../store/mod.ts";
 import { fakeRuntime } from "./fakes/container_runtime.ts";
 import { FakeDisk } from "./fakes/disk.ts";
 import { FAKE_NODE } from "./fakes/kubelet_machine.ts";
@@ -91,7 +91,7 @@ Deno.test({
     const store = seenStore(
       road,
       await openStore({ dataDirectory: "/store" }, {
-        ...denoPorts(),
+        ...denoDeps(),
         disk: new FakeDisk(),
       }),
     );

@@ -12,7 +12,7 @@ import { resources } from "../agents/api/resources.ts";
 import { createApiServer, DEFAULT_CONFIG, randomFrom } from "../agents/apiserver/mod.ts";
 import { createInProcessClient } from "../agents/client/in_process.ts";
 import { systemClock } from "../agents/machine/clock.ts";
-import { denoPorts, openServedStore, openStore } from "../store/mod.ts";
+import { denoDeps, openServedStore, openStore } from "../store/mod.ts";
 import { projectRoot } from "./source_tree.ts";
 
 const SAMPLE = join(projectRoot(), "tests/testdata/store_9669e59");
@@ -37,7 +37,7 @@ async function withSample(run: (directory: string, dataDirectory: string) => Pro
 
 Deno.test("keys, history, leases and users of the first release are complete", () =>
   withSample(async (_directory, dataDirectory) => {
-    const ports = denoPorts({ logLevel: "error" });
+    const ports = denoDeps({ logLevel: "error" });
     const served = await openServedStore({ dataDirectory }, ["http://127.0.0.1:0"], ports);
     const ask = async (path: string, body: Record<string, unknown> = {}) => {
       const url = `http://127.0.0.1:${served.ports[0]}/v3/${path}`;
@@ -82,7 +82,7 @@ const OBJECTS: readonly [plural: string, name: string, field: string, value: unk
 
 Deno.test("the API server serves the objects that the first release stored", () =>
   withSample(async (directory, dataDirectory) => {
-    const store = await openStore({ dataDirectory }, denoPorts({ logLevel: "error" }));
+    const store = await openStore({ dataDirectory }, denoDeps({ logLevel: "error" }));
     const config = { ...DEFAULT_CONFIG, pkiDirectory: join(directory, "pki") };
     const api = await createApiServer(config, {
       store,

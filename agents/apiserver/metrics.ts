@@ -5,18 +5,6 @@ import type { ResourceCache } from "./cache/resource_cache.ts";
 import { groupResourceOfKey } from "./registry.ts";
 import type { Dependencies } from "./dependencies.ts";
 
-/** Released metrics of threads that the server does not have. */
-const RETIRED: readonly string[] = [
-  ...formatMetric(
-    { name: "balsa_apiserver_write_threads", type: "gauge", help: "Always 0." },
-    [{ labels: "", value: 0 }],
-  ),
-  ...formatMetric(
-    { name: "balsa_apiserver_thread_writes_total", type: "counter", help: "Always 0." },
-    ["completed", "failed"].map((result) => ({ labels: formatLabels({ result }), value: 0 })),
-  ),
-];
-
 /** @returns a function that writes the text of now */
 export function createMetrics(
   deps: Pick<Dependencies, "limits" | "store" | "watchCache" | "webhooks" | "writeMetrics">,
@@ -66,7 +54,6 @@ export function createMetrics(
         "Size of the store.",
         one(deps.store.status().dbSizeBytes),
       ),
-      ...RETIRED,
       ...deps.watchCache.metrics.lines(),
       ...deps.writeMetrics.lines(),
       ...deps.webhooks.admissionSeconds.lines(),

@@ -46,13 +46,12 @@ export async function openAuthentication(
   { watchCache, clock, issuers, log, signIn, signingKey }: AuthenticationDeps,
 ): Promise<Authentication> {
   const nowMillis = () => clock.nowMillis();
-  const ownIssuers = config.tokenIssuer === undefined ? config.tokenIssuers : [config.tokenIssuer];
-  const apiAudiences = config.apiAudiences.length > 0 ? config.apiAudiences : ownIssuers;
+  const apiAudiences = config.apiAudiences.length > 0 ? config.apiAudiences : config.tokenIssuers;
   const catchUp = () => watchCache.isFresh ? Promise.resolve(false) : watchCache.waitFresh();
   const tokens = await TokenAuthority.open({
     keyPem: signingKey,
     verificationKeys: config.tokenVerificationKeys,
-    issuers: ownIssuers,
+    issuers: config.tokenIssuers,
     audiences: apiAudiences,
     maxSeconds: config.maxTokenSeconds,
     extendsPodTokens: config.extendsPodTokens,

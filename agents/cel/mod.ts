@@ -27,8 +27,6 @@ export { type Declaration, global, member } from "./functions.ts";
 export {
   type AccessQuestion,
   type AccessResponse,
-  /** @deprecated Use `AccessResponse`. */
-  type AccessResponse as AccessAnswer,
   type AskAccess,
   AUTHORIZER,
   authorizerValue,

@@ -4,6 +4,7 @@
  * inherited from kubeadm come last.
  * Source: k3s's config.yaml and config.yaml.d.
  */
+import { isIP } from "node:net";
 import { dirname, resolve } from "node:path";
 import { CORES_VARIABLE, WORKERS_VARIABLE } from "../../store/base/threads/cores.ts";
 import {
@@ -32,7 +33,7 @@ const OTHER_VARIABLES = [
 const ENCRYPTION = "encryption-provider-config";
 
 /** Aliases of flags that also have a variable. */
-const ALIASES = ["address", "bind", "container-runtime-endpoint", "kubeconfig"];
+const ALIASES = ["address", "container-runtime-endpoint"];
 
 export interface ConfiguredValue {
   readonly texts: readonly string[];
@@ -70,9 +71,23 @@ export async function readConfiguration(
     const source = variablesOf(flag).find((variable) => environment[variable]);
     if (source !== undefined) values.set(flag.names[0], { texts: [environment[source]], source });
   }
+  problems.push(...misnamedAddresses(flags, environment));
   const dataDir = flagArgument(args, "data-dir") ?? values.get("data-dir")?.texts.at(-1);
   const inherited = await readInherited(dataDir, flags, problems);
   return { values: new Map([...inherited, ...values]), problems };
+}
+
+/**
+ * Unknown variables can be meant for other commands, and are ignored. But without its address, a
+ * listener is open to all networks.
+ */
+function misnamedAddresses(flags: readonly Flag[], environment: Environment): string[] {
+  const flag = flags.find(({ names }) => names[0] === "bind-address");
+  if (flag === undefined) return [];
+  const known = variablesOf(flag);
+  return flag.names[0].toUpperCase().split("-").map((word) => `BALSA_${word}`)
+    .filter((name) => !known.includes(name) && isIP(environment[name] ?? "") !== 0)
+    .map((name) => `unknown variable ${name} (did you mean ${known[0]}?)`);
 }
 
 /** The flags of the kubeadm cluster that a data directory was restored from. */

@@ -24,7 +24,7 @@ Deno.test("precedence: command line, variables, drop-ins, file", () =>
     const file = join(directory, "config.yaml");
     await Deno.writeTextFile(
       file,
-      "\ufeffport: 1\r\nbind: 10.0.0.1\r\ntls_san: [a.example, b.example]\r\nevent-ttl: 2h\r\n" +
+      "\ufeffport: 1\r\nbind-address: 10.0.0.1\r\ntls_san: [a.example, b.example]\r\nevent-ttl: 2h\r\n" +
         "hollow-labels: {disk: ssd, tier: web}\r\netcd-client-cert-auth: true\r\n",
     );
     await Deno.mkdir(`${file}.d`);
@@ -32,14 +32,23 @@ Deno.test("precedence: command line, variables, drop-ins, file", () =>
     await Deno.writeTextFile(`${file}.d/10-early.yaml`, "event-ttl: 3h\ndata-dir: x\n");
     await Deno.writeTextFile(`${file}.d/notes.txt`, "nothing");
     const args = ["--port", "3", "--config", file];
-    const environment = { BALSA_PORT: "2", BALSA_BIND: "10.0.0.2", BALSA_DATA_DIR: "" };
+    const environment = { BALSA_PORT: "2", BALSA_BIND_ADDRESS: "10.0.0.2", BALSA_DATA_DIR: "" };
     const { problems, values } = await readConfiguration(sections, args, environment);
     assert.deepEqual(problems, []);
     const parsed = parseFlags(sections, args, { environment: (name) => values.get(name)?.texts });
-    const typed = "--port 3 --bind 10.0.0.2 --tls-san a.example,b.example --event-ttl 4h " +
+    const typed = "--port 3 --bind-address 10.0.0.2 --tls-san a.example,b.example --event-ttl 4h " +
       `--data-dir x --hollow-labels disk=ssd,tier=web --etcd-client-cert-auth --config ${file}`;
     assert.deepEqual(parsed, parseFlags(sections, typed.split(" ")));
   }));
+
+Deno.test("an address in a misnamed variable is rejected, and other variables are ignored", async () => {
+  const problemsOf = async (environment: Record<string, string>) =>
+    (await readConfiguration(sections, [], environment)).problems;
+  assert.deepEqual(await problemsOf({ BALSA_BIND: "127.0.0.1" }), [
+    "unknown variable BALSA_BIND (did you mean BALSA_BIND_ADDRESS?)",
+  ]);
+  assert.deepEqual(await problemsOf({ BALSA_ADDRESS: "https://a", BALSA_HOST: "10.0.0.1" }), []);
+});
 
 Deno.test("a file with comments only sets no flags", () =>
   withDirectory(async (directory) => {
@@ -85,12 +94,12 @@ Deno.test("a value keeps its spelling, unless only YAML's meaning is valid for i
     const file = join(directory, "config.yaml");
     await Deno.writeTextFile(
       file,
-      "ingress: off\ndata-dir: 1.10\nhollow-labels: {spot: yes}\netcd-client-cert-auth: yes\n" +
+      "ingress: none\ndata-dir: 1.10\nhollow-labels: {spot: yes}\netcd-client-cert-auth: yes\n" +
         "port: 6_443\npod-network: no\n",
     );
     const { values } = await readConfiguration(sections, ["--config", file], {});
     assert.deepEqual(Object.fromEntries([...values].map(([name, { texts }]) => [name, texts])), {
-      "ingress": ["off"],
+      "ingress": ["none"],
       "data-dir": ["1.10"],
       "hollow-labels": ["spot=yes"],
       "etcd-client-cert-auth": ["true"],

@@ -59,7 +59,7 @@ const apiSwitch = single<ApiSwitch>("API=true|false", (given) => {
 
 // deno-fmt-ignore
 export const LISTENING_FLAGS = {
-  "bind-address bind": [address, "127.0.0.1", "IP address that the API server listens on; 0.0.0.0 = every address of this machine", "bind"],
+  "bind-address": [address, "127.0.0.1", "IP address that the API server listens on; 0.0.0.0 = every address of this machine", "bind"],
   "port": [port, "6443", "TCP port of the API server; 0 = any free port"],
   "advertise-address": [optional(address), "", "IP address at which other machines and pods reach this API server (default: --bind-address, or this machine's)"],
   "tls-san": [serverNames, "", "additional DNS names and IP addresses in the serving certificate, e.g. of a load balancer; repeatable", "serverNames"],

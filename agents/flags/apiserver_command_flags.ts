@@ -49,7 +49,7 @@ export const KUBELET_CLIENT_FLAGS = {
 // deno-fmt-ignore
 export const KEY_FLAGS = {
   "pki-dir": [optional(path), "", "directory of the cluster's CA, keys and certificates; copy it to every API server (default: balsa-pki in --cert-dir, or .balsa/pki)", "pkiDirectory"],
-  "write-kubeconfig kubeconfig": [optional(path), "", "write an admin kubeconfig to this file; other clusters in it are kept (default: none)", "kubeconfig"],
+  "write-kubeconfig": [optional(path), "", "write an admin kubeconfig to this file; other clusters in it are kept (default: none)", "kubeconfig"],
 } as const satisfies FlagTable;
 
 // deno-fmt-ignore

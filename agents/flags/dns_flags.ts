@@ -28,7 +28,7 @@ export const dnsChoice = single<DnsChoice>("auto|none|IP", (text) => {
 
 // deno-fmt-ignore
 export const DNS_FLAGS = {
-  "bind-address address": [optional(dnsAddress), "", "IP address to listen on (default: the first of this machine that others can reach)", "address"],
+  "bind-address": [optional(dnsAddress), "", "IP address to listen on (default: the first of this machine that others can reach)", "address"],
   "port": [port, "53", "UDP and TCP port to listen on; 0 = any free port"],
   "cluster-domain": [name, "cluster.local", "DNS domain of Services"],
   "resolv-conf": [optional(path), "", "file with the name servers for all other names (default: /etc/resolv.conf, or those behind systemd-resolved)"],
@@ -36,8 +36,8 @@ export const DNS_FLAGS = {
 
 // deno-fmt-ignore
 export const DNS_HEALTH_FLAGS = {
-  "health-address http-address": [dnsAddress, "127.0.0.1", "IP address of --health-port; every client that reaches it can read the metrics"],
-  "health-port http-port": [port, "9153", "HTTP port of /health, /ready and /metrics; 0 = any free port"],
+  "health-address": [dnsAddress, "127.0.0.1", "IP address of --health-port; every client that reaches it can read the metrics"],
+  "health-port": [port, "9153", "HTTP port of /health, /ready and /metrics; 0 = any free port"],
 } as const satisfies FlagTable;
 
 export type DnsFlags = TableValues<typeof DNS_FLAGS> & TableValues<typeof DNS_HEALTH_FLAGS>;

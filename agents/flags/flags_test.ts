@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { AUTOSCALER_DEFAULTS } from "../controller_manager/autoscaling/settings.ts";
 import { DEFAULT_NODE_LIFECYCLE } from "../controller_manager/nodes/plan_node_lifecycle.ts";
 import { type FlagSections, flagsOf, parseFlags } from "../../store/base/flags/flag_table.ts";
-import { ADDRESS_TYPES, DEFAULT_CONFIG, DEFAULT_KUBELET_CLIENT } from "../apiserver/mod.ts";
+import { DEFAULT_CONFIG, DEFAULT_KUBELET_CLIENT } from "../apiserver/mod.ts";
 import { completeElection } from "../runtime/election/election_config.ts";
 import { COMMANDS } from "../commands/list.ts";
 import {
@@ -87,7 +87,7 @@ Deno.test("without flags the API server has its default configuration", () => {
   });
   const { kubeletPreferredAddressTypes } = read({ "": KUBELET_CLIENT_FLAGS });
   assert.deepEqual(kubeletPreferredAddressTypes, DEFAULT_KUBELET_CLIENT.addressTypes);
-  for (const type of ADDRESS_TYPES) {
+  for (const type of ["Hostname", "InternalDNS", "InternalIP", "ExternalDNS", "ExternalIP"]) {
     read({ "": KUBELET_CLIENT_FLAGS }, "--kubelet-preferred-address-types", type);
   }
 });

@@ -50,9 +50,9 @@ const SHAPE_FLAGS = {
   "hollow-cpu": [quantity, "32", "CPUs of each simulated node", "cpu"],
   "hollow-memory": [quantity, "256Gi", "memory of each simulated node", "memory"],
   "hollow-pods": [integer(1, 254), "110", "pod capacity of each simulated node", "pods"],
-  "hollow-resources hollow-resource": [list(resource), "", "additional resources of each simulated node, e.g. nvidia.com/gpu=8,ephemeral-storage=1Ti", "resources"],
-  "hollow-labels hollow-label": [list(label), "", "labels of the simulated nodes, e.g. tier=web,disk=ssd", "labels"],
-  "hollow-taints hollow-taint": [list(taint), "", "taints of the simulated nodes, e.g. gpu=true:NoSchedule", "taints"],
+  "hollow-resources": [list(resource), "", "additional resources of each simulated node, e.g. nvidia.com/gpu=8,ephemeral-storage=1Ti", "resources"],
+  "hollow-labels": [list(label), "", "labels of the simulated nodes, e.g. tier=web,disk=ssd", "labels"],
+  "hollow-taints": [list(taint), "", "taints of the simulated nodes, e.g. gpu=true:NoSchedule", "taints"],
   "hollow-zones": [integer(1, 26), "3", "zones that the simulated nodes are spread over", "zones"],
 } as const satisfies FlagTable;
 
@@ -74,8 +74,12 @@ const group = single<HollowShape>("NAME:nodes=N,…", (given) => {
   }
   const known = flagsOf(GROUP[""]).flatMap(({ names }) => names);
   const args = given.slice(at + 1).split(",").map((word) => {
-    const flag = `hollow-${word.split("=")[0]}`;
-    return known.includes(flag) ? `--hollow-${word}` : `--hollow-resource=${word}`;
+    const [name] = word.split("=");
+    // The flag of a list has a plural.
+    const flag = known.find((one) => [`hollow-${name}`, `hollow-${name}s`].includes(one));
+    return flag === undefined
+      ? `--hollow-resources=${word}`
+      : `--${flag}${word.slice(name.length)}`;
   });
   const parsed = parseFlags(GROUP, args);
   if (parsed.kind === "values") return { value: shapeOf(`${name}-`, parsed.values) };

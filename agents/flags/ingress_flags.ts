@@ -11,14 +11,14 @@ import {
 } from "../../store/base/flags/flag_types.ts";
 import { parseAddress } from "../api/ip.ts";
 import { checkDns1123Subdomain } from "../api/names.ts";
-import { address, addressRanges, seconds, withAliases } from "./types.ts";
+import { address, addressRanges, seconds } from "./types.ts";
 
 const place = single<string>("ADDRESS", (value) => {
   const isPlace = parseAddress(value) !== null || checkDns1123Subdomain(value).length === 0;
   return isPlace ? { value } : { problem: "must be an IP address or a DNS name" };
 });
 
-const serving = withAliases(choice(["auto", "none"]), { on: "auto", off: "none" });
+const serving = choice(["auto", "none"]);
 
 // deno-fmt-ignore
 export const UP_INGRESS_FLAGS = {
@@ -39,7 +39,7 @@ export const AGENT_INGRESS_FLAGS = {
 
 // deno-fmt-ignore
 export const INGRESS_FLAGS = {
-  "bind-address address": [optional(address), "", "IP address to listen on (default: every address of this machine)", "address"],
+  "bind-address": [optional(address), "", "IP address to listen on (default: every address of this machine)", "address"],
   "http-port": [port, "80", "HTTP port; 0 = any free port"],
   "https-port": [port, "443", "HTTPS port; 0 = any free port"],
   "idle-timeout": [seconds, "75s", "time after which a client's connection without requests is closed; set it above that of load balancers in front of this machine, e.g. 620s for Google Cloud"],

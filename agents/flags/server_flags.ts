@@ -48,8 +48,8 @@ const { "API server": apiServer, ...securitySections } = API_SERVER_SECTIONS;
 // deno-fmt-ignore
 const STORE_FLAGS = {
   "data-dir": [path, "/var/lib/balsa", "data directory: store, keys, kubeconfig"],
-  "write-kubeconfig kubeconfig": CLUSTER_FLAGS["write-kubeconfig kubeconfig"],
-  "node-name name": [optional(memberName), "", "name of this server, unique in the cluster (default: this machine's host name)"],
+  "write-kubeconfig": CLUSTER_FLAGS["write-kubeconfig"],
+  "node-name": [optional(memberName), "", "name of this server, unique in the cluster (default: this machine's host name)"],
   "cluster-cidr": clusterCidr,
   "state-metrics": stateMetrics,
   "controllers": CLUSTER_FLAGS.controllers,
@@ -74,7 +74,7 @@ export const SERVER_SECTIONS = {
   },
   "API server": {
     ...apiServer,
-    "bind-address bind": [address, "0.0.0.0", "IP address that this server listens on; 0.0.0.0 = every address of this machine", "bind"],
+    "bind-address": [address, "0.0.0.0", "IP address that this server listens on; 0.0.0.0 = every address of this machine", "bind"],
   },
   ...securitySections,
 } as const;

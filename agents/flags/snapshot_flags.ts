@@ -83,7 +83,7 @@ export const KUBEADM_FLAGS = {
 
 // deno-fmt-ignore
 export const PASSPHRASE_FLAGS = {
-  "snapshot-passphrase-file passphrase-file": [file, "", "file with the passphrase; or set the variable BALSA_SNAPSHOT_PASSPHRASE", "passphraseFile"],
+  "snapshot-passphrase-file": [file, "", "file with the passphrase; or set the variable BALSA_SNAPSHOT_PASSPHRASE", "passphraseFile"],
 } as const satisfies FlagTable;
 
 // deno-fmt-ignore
@@ -113,7 +113,7 @@ export const LIST_FLAGS = {
 export const PRUNE_FLAGS = {
   ...PLACE_FLAGS,
   "name": [snapshotLabel, "scheduled", "label of the snapshots to remove; their file names begin with it", "label"],
-  "snapshot-retention keep": [integer(0), "5", "number of newest snapshots to keep", "keep"],
+  "snapshot-retention": [integer(0), "5", "number of newest snapshots to keep", "keep"],
 } as const satisfies FlagTable;
 
 export type S3Flags = TableValues<typeof S3_FLAGS>;

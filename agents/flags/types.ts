@@ -173,6 +173,6 @@ export function withAliases<T>(
 
 /** `-o`: text, which is the default, or one of these formats. */
 export function outputFlag<const Format extends string>(...formats: readonly Format[]) {
-  const type = withAliases(choice<"text" | Format>(["text", ...formats]), { table: "text" });
+  const type = choice<"text" | Format>(["text", ...formats]);
   return { "output o": [type, "text", "output format"] } as const;
 }

@@ -40,13 +40,13 @@ const [oomScore, usualOomScore] = OOM_FLAGS["oom-score-adj"];
 /** Replaces the API server's flag, because an address that the user sets is the only one. */
 // deno-fmt-ignore
 export const BIND_FLAG = {
-  "bind-address bind": [optional(address), "", "the only IP address that the API server listens on; 0.0.0.0 = every address of this machine (default: 127.0.0.1, and the node's address for its pods only)", "bind"],
+  "bind-address": [optional(address), "", "the only IP address that the API server listens on; 0.0.0.0 = every address of this machine (default: 127.0.0.1, and the node's address for its pods only)", "bind"],
 } as const satisfies FlagTable;
 
 // deno-fmt-ignore
 export const CLUSTER_FLAGS = {
   "data-dir": [path, ".balsa", "data directory: store, keys, kubeconfig"],
-  "write-kubeconfig kubeconfig": [optional(path), "", "write the admin kubeconfig to this file, e.g. ~/.kube/config; other clusters in it are kept (default: DATA-DIR/kubeconfig)", "kubeconfig"],
+  "write-kubeconfig": [optional(path), "", "write the admin kubeconfig to this file, e.g. ~/.kube/config; other clusters in it are kept (default: DATA-DIR/kubeconfig)", "kubeconfig"],
   "cri": [runtime, "auto", "container runtime for this machine's pods; auto = CRI-O or containerd on its usual socket, if nothing else uses it"],
   "node-name": [optional(memberName), "", "name of this machine's node, if it runs pods (default: its host name)"],
   "root-dir": [optional(path), "", `directory of the kubelet: volumes and plugins of pods ${ROOT_DEFAULT}`],

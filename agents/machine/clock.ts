@@ -19,18 +19,16 @@ export interface Clock {
   random(): number;
   /** The thread's budget of time per turn; absent = work takes no time, and never pauses. */
   readonly turns?: Turns;
-  /** @deprecated Use `turns`. A finite value selects those of `systemClock`. */
-  readonly sliceMillis?: number;
 }
 
-export type TurnClock = Pick<Clock, "sliceMillis" | "turns">;
+export type TurnClock = Pick<Clock, "turns">;
 
 /** The writes of a turn share a commit and the plans that follow, so short turns cost CPU time. */
 export const TURN_MILLIS = 20;
 const threadTurns = new TurnBudget(eventLoop, TURN_MILLIS);
 
 export function turnsOf(clock: TurnClock): Turns {
-  return clock.turns ?? (Number.isFinite(clock.sliceMillis) ? threadTurns : UNLIMITED_TURNS);
+  return clock.turns ?? UNLIMITED_TURNS;
 }
 
 /** setTimeout fires immediately for longer delays, so longer waits are split. */

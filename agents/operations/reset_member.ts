@@ -1,6 +1,6 @@
 /** Resets the member of a stopped server, and describes what damaged data would lose by that. */
 import { join } from "node:path";
-import { type Damage, denoPorts, findDamage, MemberError, resetCluster } from "../../store/mod.ts";
+import { type Damage, denoDeps, findDamage, MemberError, resetCluster } from "../../store/mod.ts";
 import { StartupError } from "../machine/startup_error.ts";
 
 export type { Damage };
@@ -21,7 +21,7 @@ export function resetMember(
 ): ReturnType<typeof resetCluster> {
   return inStore(
     dataDir,
-    (dataDirectory) => resetCluster({ dataDirectory }, denoPorts(), onDamage),
+    (dataDirectory) => resetCluster({ dataDirectory }, denoDeps(), onDamage),
   );
 }
 
@@ -31,7 +31,7 @@ export function resetMember(
  * Errors: rejects with StartupError.
  */
 export function examineMember(dataDir: string): Promise<Damage | null> {
-  return inStore(dataDir, (dataDirectory) => findDamage(dataDirectory, denoPorts().disk));
+  return inStore(dataDir, (dataDirectory) => findDamage(dataDirectory, denoDeps().disk));
 }
 
 async function inStore<T>(

@@ -34,7 +34,12 @@ export async function measureGroup(
   way: StartWay,
   load: readonly string[],
 ): Promise<GroupCost> {
-  const group = await ServerGroup.create("--bind", "127.0.0.1", "--cluster-cidr", "10.0.0.0/11");
+  const group = await ServerGroup.create(
+    "--bind-address",
+    "127.0.0.1",
+    "--cluster-cidr",
+    "10.0.0.0/11",
+  );
   group.way = way;
   try {
     const first = await group.start("one");

@@ -66,7 +66,7 @@ const item = (Name: string, unit: string, samples: readonly number[]): DataItem 
 });
 
 async function withServer(work: (group: ServerGroup, server: TestServer) => Promise<DataItem[]>) {
-  const group = await ServerGroup.create("--bind", "127.0.0.1", "--state-metrics", "true");
+  const group = await ServerGroup.create("--bind-address", "127.0.0.1", "--state-metrics", "true");
   try {
     return await work(group, await group.start("one"));
   } finally {

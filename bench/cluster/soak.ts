@@ -44,7 +44,7 @@ function report(error: unknown): void {
 async function soak(signal: AbortSignal): Promise<void> {
   const retention = [`--event-ttl=${options.eventTtl}s`, "--history-retention=10m"];
   await using cluster = new SoakCluster(
-    await ServerGroup.create("--bind", "127.0.0.1", ...retention),
+    await ServerGroup.create("--bind-address", "127.0.0.1", ...retention),
   );
   await cluster.start(options.nodes);
   const life = new Life(cluster);

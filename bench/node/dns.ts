@@ -38,7 +38,7 @@ export async function benchDns({ services: count, seconds }: DnsBenchOptions): P
       );
       await Deno.writeTextFile(questions, lines.join(""));
       const port = String(freePort());
-      const flags = ["--address", "127.0.0.1", "--port", port, "--http-port", "0"];
+      const flags = ["--bind-address", "127.0.0.1", "--port", port, "--health-port", "0"];
       const dns = await startBalsa(["dns", "--kubeconfig", cluster.kubeconfig, ...flags]);
       const load = async (...more: string[]) => {
         const args = [

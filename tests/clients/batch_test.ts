@@ -23,7 +23,7 @@ spec:
   parallelism: 2
   backoffLimit: 1
   template:
-    metadata: {annotations: {balsa/exit-code: "3"}}
+    metadata: {annotations: {balsa.dev/exit-code: "3"}}
     spec: {restartPolicy: Never, containers: [{name: main, image: "any:1"}]}
 ---
 apiVersion: batch/v1
@@ -43,7 +43,7 @@ spec:
   replicas: 2
   selector: {matchLabels: {app: busy}}
   template:
-    metadata: {labels: {app: busy}, annotations: {balsa/usage-memory: 100Mi}}
+    metadata: {labels: {app: busy}, annotations: {balsa.dev/usage-memory: 100Mi}}
     spec:
       containers: [{name: main, image: "any:1", resources: {requests: {memory: 100Mi}}}]
 `;

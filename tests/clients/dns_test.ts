@@ -11,10 +11,10 @@ systemTest(
   () =>
     withCluster(["--cri", "none", "--hollow-nodes", "0"], async ({ kubeconfig }) => {
       const [port, httpPort] = [freePort(), freePort()];
-      const ports = ["--port", String(port), "--http-port", String(httpPort)];
+      const ports = ["--port", String(port), "--health-port", String(httpPort)];
       const dns = await startBalsa([
         "dns",
-        ...["--kubeconfig", kubeconfig, "--address", "127.0.0.1", ...ports],
+        ...["--kubeconfig", kubeconfig, "--bind-address", "127.0.0.1", ...ports],
       ]);
       try {
         const get = async (path: string) => {

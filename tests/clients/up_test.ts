@@ -102,7 +102,7 @@ systemTest(
 );
 
 systemTest(
-  "--kubeconfig adds the cluster to a file with others",
+  "--write-kubeconfig adds the cluster to a file with others",
   ["kubectl-1.36"],
   async () => {
     const directory = await makeDataDir();
@@ -117,7 +117,7 @@ systemTest(
     };
     await kubectl("config", "set-cluster", "prod", "--server=https://prod.example");
     await kubectl("config", "set-context", "prod", "--cluster=prod", "--namespace=web");
-    const flags = [...QUIET, "--kubeconfig", kubeconfig];
+    const flags = [...QUIET, "--write-kubeconfig", kubeconfig];
     const options = { dataDir: join(directory, "data"), port: freePort(), flags };
     try {
       assert.equal(await (await startCluster(options)).stop(), 0);

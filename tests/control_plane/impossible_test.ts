@@ -108,7 +108,7 @@ const CASES: readonly Case[] = [
       backoffLimit: 2,
       template: {
         ...template("failing", { restartPolicy: "Never" }),
-        metadata: { annotations: { "balsa/exit-code": "1" } },
+        metadata: { annotations: { "balsa.dev/exit-code": "1" } },
       },
     }]],
     told: [/^BackoffLimitExceeded: /],

@@ -12,7 +12,7 @@ const IPV6 = "2001:db8::10";
 const QUIET = ["--cri", "none", "--hollow-nodes", "0"];
 
 systemTest(
-  "a cluster with --bind 0.0.0.0 is reachable from another machine, by address and by name",
+  "a cluster with --bind-address 0.0.0.0 is reachable from another machine, by address and by name",
   ["root", "ip", "kubectl-1.36"],
   () =>
     withNetworkPair(async (server, client) => {
@@ -21,7 +21,7 @@ systemTest(
         startCluster({
           dataDir,
           port: 6443,
-          flags: [...QUIET, "--bind", "0.0.0.0", "--tls-san", name, ...flags],
+          flags: [...QUIET, "--bind-address", "0.0.0.0", "--tls-san", name, ...flags],
           inside: server.inside,
         });
       const [program, ...inside] = client.inside;

@@ -7,7 +7,7 @@ import { systemTest } from "../system/tools.ts";
 systemTest("a server sets its OOM score, and warns if the kernel denies it", ["root"], async () => {
   const dataDir = await makeDataDir();
   const ports = ["--port", "--peer-port", "--etcd-port"].flatMap((name) => [name, `${freePort()}`]);
-  const args = ["server", "--data-dir", dataDir, "--bind", "127.0.0.1", ...ports];
+  const args = ["server", "--data-dir", dataDir, "--bind-address", "127.0.0.1", ...ports];
   const observe = async (flags: readonly string[], inside: readonly string[]) => {
     const server = await startBalsa([...args, ...flags], inside);
     const score = Number(await Deno.readTextFile(`/proc/${server.pid}/oom_score_adj`));

@@ -5,7 +5,7 @@ import { decodeStoredValue } from "../../agents/api/stored_value.ts";
 import { decodeKey, groupResourceOfKey } from "../../agents/apiserver/registry.ts";
 import { storeSocket } from "../../agents/up/datastore/store_socket.ts";
 import { openRemoteStore } from "../../store/client.ts";
-import { denoPorts } from "../../store/mod.ts";
+import { denoDeps } from "../../store/mod.ts";
 
 // deno-lint-ignore no-explicit-any
 export type AuditEvent = any;
@@ -25,7 +25,7 @@ export interface Change {
 /** Collects the changes of API objects from the first revision on. */
 export async function watchRevisions(dataDir: string) {
   const endpoints = [`unix://${storeSocket(dataDir)}`];
-  const store = await openRemoteStore({ endpoints }, denoPorts({ logLevel: "error" }));
+  const store = await openRemoteStore({ endpoints }, denoDeps({ logLevel: "error" }));
   assert(!("kind" in store), JSON.stringify(store));
   const changes: Change[] = [];
   const bytes = (text: string) => new TextEncoder().encode(text);

@@ -152,7 +152,7 @@ Deno.test("service account token: accepts all configured issuers, and limits the
     const issued: string[] = [];
     await withApi(async (api) => void issued.push(await issue(api)), {
       ...options,
-      tokenIssuer: old,
+      tokenIssuers: [old],
     });
     await withApi(async (api) => {
       assert.deepEqual((await review(api, issued[0])).audiences, [old]);

@@ -43,14 +43,6 @@ export const DEFAULT_KUBELET_CLIENT: KubeletClientConfig = {
   addressTypes: ["InternalIP", "ExternalIP", "Hostname"],
 };
 
-export const ADDRESS_TYPES: readonly string[] = [
-  "Hostname",
-  "InternalDNS",
-  "InternalIP",
-  "ExternalDNS",
-  "ExternalIP",
-];
-
 /** As upstream's client allows for a TLS handshake. */
 const CONNECT_TIMEOUT_MILLIS = 10_000;
 /** Maximum length of a forwarded error response. */

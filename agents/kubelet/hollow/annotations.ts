@@ -4,14 +4,12 @@ import { parseDuration } from "../../api/time.ts";
 
 /** Run time of a pod, e.g. 90s. Default: 0 for the pods of Jobs; others never end. */
 export const DURATION = "balsa.dev/duration";
-/** An alias of DURATION, in seconds. */
-const RUN_SECONDS = "balsa/run-seconds";
 
-/** The first name that is set applies; the others are aliases. */
+/** The first name that is set applies; the second is KWOK's. */
 const NAMES = {
-  exitCode: ["balsa.dev/exit-code", "balsa/exit-code"],
-  cpu: ["balsa.dev/usage-cpu", "balsa/usage-cpu", "kwok.x-k8s.io/usage-cpu"],
-  memory: ["balsa.dev/usage-memory", "balsa/usage-memory", "kwok.x-k8s.io/usage-memory"],
+  exitCode: ["balsa.dev/exit-code"],
+  cpu: ["balsa.dev/usage-cpu", "kwok.x-k8s.io/usage-cpu"],
+  memory: ["balsa.dev/usage-memory", "kwok.x-k8s.io/usage-memory"],
 } as const;
 
 const NANOS_PER_MILLI = 1e6;
@@ -23,7 +21,6 @@ export function annotated({ metadata }: KubeObject, what: keyof typeof NAMES): s
 /** @returns undefined if no annotation sets it; NaN if it is not a time */
 export function annotatedRunMillis({ metadata }: KubeObject): number | undefined {
   const duration = metadata.annotations?.[DURATION];
-  if (duration !== undefined) return (parseDuration(String(duration)) ?? NaN) / NANOS_PER_MILLI;
-  const seconds = metadata.annotations?.[RUN_SECONDS];
-  return seconds === undefined ? undefined : Number(seconds) * 1000;
+  if (duration === undefined) return undefined;
+  return (parseDuration(String(duration)) ?? NaN) / NANOS_PER_MILLI;
 }

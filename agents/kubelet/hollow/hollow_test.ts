@@ -532,7 +532,7 @@ Deno.test("hollow: pods of a Job terminate by themselves, and report their phase
     const last = planPod(deleted, place);
     assert.equal(last.kind === "report" && last.status.phase, "Failed");
   }
-  const annotations = { "balsa/exit-code": "1" };
+  const annotations = { "balsa.dev/exit-code": "1" };
   const failing: Pod = { ...running, spec: { ...bound.spec, restartPolicy: "OnFailure" } };
   const again = planPod({ ...failing, metadata: { ...running.metadata, annotations } }, place);
   assert.ok(again.kind === "report");
@@ -616,7 +616,7 @@ Deno.test("hollow: a changed spec updates the status, and running containers con
 
 Deno.test("hollow: sidecars terminate after the main containers", () => {
   const place = { hostAddress: "h", podAddress: "p", startMillis: 0, nowMillis: 0 };
-  const annotations = { "balsa/run-seconds": "5" };
+  const annotations = { "balsa.dev/duration": "5s" };
   const initContainers = [{ name: "sidecar", restartPolicy: "Always" }];
   const job = pod("job", { uid: "u", annotations }, { restartPolicy: "Never", initContainers });
   const start = planPod(job, place);

@@ -25,9 +25,9 @@ Deno.test("hollow: usage is half of the request, the annotated amount, or a smal
   const pods = [
     running("asks", {}, { cpu: "200m", memory: "64Mi" }),
     running("silent"),
-    running("told", { "balsa/usage-cpu": "2", "kwok.x-k8s.io/usage-memory": "1Gi" }),
+    running("told", { "balsa.dev/usage-cpu": "2", "kwok.x-k8s.io/usage-memory": "1Gi" }),
     { ...running("ended"), status: { containerStatuses: [{ ...MAIN, state: {} }] } },
-    running("odd", { "balsa/usage-cpu": "many" }),
+    running("odd", { "balsa.dev/usage-cpu": "many" }),
   ];
   const { node, containers } = planUsage(pods, memory, 11_000);
   const MI = 1024 * 1024;
@@ -46,9 +46,9 @@ Deno.test("hollow: usage is half of the request, the annotated amount, or a smal
 
 Deno.test("hollow: a deleted pod does not decrease its node's counter", () => {
   const memory = newUsageMemory(0);
-  const one = running("one", { "balsa/usage-cpu": "1" });
+  const one = running("one", { "balsa.dev/usage-cpu": "1" });
   assert.equal(planUsage([one], memory, 1_000).node.cpuSeconds, 1);
-  const changed = running("one", { "balsa/usage-cpu": "3" });
+  const changed = running("one", { "balsa.dev/usage-cpu": "3" });
   assert.equal(planUsage([changed], memory, 2_000).containers[0].cpuSeconds, 4);
   assert.equal(planUsage([], memory, 3_000).node.cpuSeconds, 4);
   assert.equal(planUsage([one], memory, 2_500).node.cpuSeconds, 4, "a clock that was set back");
@@ -81,7 +81,7 @@ Deno.test("hollow: KWOK's usage objects set the usage of containers, and annotat
   const pods = [
     running("one"),
     running("other", { mine: "3Mi" }),
-    running("told", { "balsa/usage-cpu": "2" }),
+    running("told", { "balsa.dev/usage-cpu": "2" }),
     { ...running("away"), metadata: { ...running("away").metadata, namespace: "b" } },
   ].map((pod) => ({
     ...pod,

@@ -3,7 +3,7 @@
  * directory must not have a store. A restore deletes nothing, and one that fails changes nothing.
  */
 import { dirname, join, relative } from "node:path";
-import { denoPorts, DigestError, firstRevisionAfter, restoreSnapshot } from "../../../store/mod.ts";
+import { denoDeps, DigestError, firstRevisionAfter, restoreSnapshot } from "../../../store/mod.ts";
 import { namesIn, removeIfEmpty, removeTree } from "../../kubelet/volumes/remove_tree.ts";
 import { StartupError } from "../../machine/startup_error.ts";
 import { isSystemError } from "../../machine/system_error.ts";
@@ -64,7 +64,7 @@ export async function restoreCluster(
 
 /** Creates the store of a data directory from an etcd snapshot. */
 export function restoreStore(database: string, dataDir: string): Promise<RestoredCluster> {
-  const how = { ports: denoPorts(), skipHashCheck: false, isNewHistory: true };
+  const how = { ports: denoDeps(), skipHashCheck: false, isNewHistory: true };
   // The store's ID is derived from this, so that restored clusters have different ones.
   const store = { dataDirectory: join(dataDir, "store"), initialClusterToken: crypto.randomUUID() };
   // The store is raised to the cluster's storage version when the cluster starts.

@@ -5,7 +5,7 @@
 import { join } from "node:path";
 import { denoDeps, type RemoteStoreConfig } from "../../../store/client.ts";
 import { MemberError } from "../../../store/member/member_error.ts";
-import type { ServedStore, Store, StoreOptions, StorePorts } from "../../../store/mod.ts";
+import type { ServedStore, Store, StoreDeps, StoreOptions } from "../../../store/mod.ts";
 import { openEtcdPki } from "../../apiserver/auth/ca.ts";
 import { sleep, systemClock } from "../../machine/clock.ts";
 import type { Log } from "../../machine/log.ts";
@@ -230,7 +230,7 @@ async function inGroup(
  */
 async function openServed(
   options: StoreOptions,
-  ports: StorePorts,
+  ports: StoreDeps,
   config: DatastoreConfig,
 ): Promise<ServedStore & Pick<Datastore, "thread">> {
   const socket = storeSocket(config.dataDir);
@@ -253,7 +253,7 @@ async function openServed(
 async function openToClients(
   options: StoreOptions,
   own: readonly string[],
-  ports: StorePorts,
+  ports: StoreDeps,
   { dataDir, etcdClientCertAuth, etcdPort }: DatastoreConfig & { readonly etcdPort: number },
 ): Promise<ServedStore> {
   const { ca, server } = await openEtcdPki(join(dataDir, "pki", "etcd"), Date.now());

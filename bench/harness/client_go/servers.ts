@@ -60,7 +60,7 @@ export async function withServer<T>(
   const kubeconfig = join(dataDir, "kubeconfig");
   flags.push(
     ...["--datastore-endpoint", `http://127.0.0.1:${store.port}`, "--port", String(freePort())],
-    ...["--pki-dir", join(dataDir, "pki"), "--kubeconfig", kubeconfig],
+    ...["--pki-dir", join(dataDir, "pki"), "--write-kubeconfig", kubeconfig],
   );
   stack.adopt(await startBalsa(["apiserver", ...flags]), stop);
   const scheduler = stack.adopt(await startScheduler(kubeconfig, peer), stop);

@@ -57,7 +57,7 @@ async function recordingsReplay(at: At, recorded: number): Promise<void> {
 
 async function snapshotRestores(at: At, modes: readonly object[]): Promise<void> {
   const dataDir = at("restored");
-  const flags = ["--data-dir", dataDir, "--passphrase-file", at("passphrase")];
+  const flags = ["--data-dir", dataDir, "--snapshot-passphrase-file", at("passphrase")];
   await balsaOk("snapshot", "restore", at("cluster.balsa"), ...flags);
   const cluster = await startCluster({ dataDir, port: freePort(), flags: HOLLOW });
   const client = await clientOf(cluster);

@@ -224,7 +224,7 @@ class Servers implements AsyncDisposable {
   balsaFlags(etcd: string): readonly string[] {
     return [
       ...["apiserver", "--etcd-servers", etcd, "--port", String(this.#port), ...ADMISSION],
-      ...["--pki-dir", this.at("pki"), "--kubeconfig", this.at("kubeconfig")],
+      ...["--pki-dir", this.at("pki"), "--write-kubeconfig", this.at("kubeconfig")],
       "--runtime-config=admissionregistration.k8s.io/v1beta1=true",
     ];
   }

@@ -177,7 +177,7 @@ systemTest(
         const balsa = await startBalsa([
           ...["apiserver", "--etcd-servers", etcd, "--port", String(port), "--pki-dir", pki],
           ...[
-            "--kubeconfig",
+            "--write-kubeconfig",
             kubeconfig,
             "--runtime-config=admissionregistration.k8s.io/v1beta1=true",
           ],

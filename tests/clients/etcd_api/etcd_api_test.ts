@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { join } from "node:path";
 import { openRemoteStore } from "../../../store/client.ts";
-import { denoPorts, type KeyValue, type Store, type WatchNotice } from "../../../store/mod.ts";
+import { denoDeps, type KeyValue, type Store, type WatchNotice } from "../../../store/mod.ts";
 import { ProtoReader } from "../../../store/base/protobuf.ts";
 import { GrpcChannel } from "../../../store/base/grpc/client.ts";
 import {
@@ -47,7 +47,7 @@ for (const kind of SERVERS) {
     (test) =>
       withDirectory(async (directory) => {
         const member = await startAlone(kind, join(directory, "data"));
-        const ports = { timer: denoPorts().timer, log: () => {} };
+        const ports = { timer: denoDeps().timer, log: () => {} };
         const store = await openRemoteStore({ endpoints: [member.url] }, ports);
         assert("put" in store);
         try {
@@ -213,7 +213,7 @@ const CASES: Readonly<Record<string, (store: Store) => Promise<void>>> = {
 };
 
 function channelTo(member: MemberProcess): Promise<GrpcChannel> {
-  const { timer } = denoPorts();
+  const { timer } = denoDeps();
   return GrpcChannel.connect({
     address: member.url.replace("http://", ""),
     now: () => timer.now(),

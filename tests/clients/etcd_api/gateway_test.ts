@@ -1,7 +1,7 @@
 /** Tests of etcd's JSON gateway, locks, elections and health, on etcd and on Balsa's store. */
 import assert from "node:assert/strict";
 import { join } from "node:path";
-import { denoPorts } from "../../../store/mod.ts";
+import { denoDeps } from "../../../store/mod.ts";
 import { GrpcChannel } from "../../../store/base/grpc/client.ts";
 import {
   type MemberProcess,
@@ -216,7 +216,7 @@ async function checkAccess(member: MemberProcess): Promise<void> {
 }
 
 async function checkHealth(member: MemberProcess): Promise<void> {
-  const { timer } = denoPorts();
+  const { timer } = denoDeps();
   const channel = await GrpcChannel.connect({
     address: member.url.replace("http://", ""),
     now: () => timer.now(),

@@ -27,7 +27,7 @@ systemTest("other users can't write a cluster's files or read its keys", [], asy
   await Deno.mkdir(dataDir);
   await Deno.chmod(dataDir, 0o755);
   const kubeconfig = join(home, ".kube/config");
-  const flags = [...HOLLOW, "--hollow-nodes", "1", "--kubeconfig", kubeconfig];
+  const flags = [...HOLLOW, "--hollow-nodes", "1", "--write-kubeconfig", kubeconfig];
   const cluster = await startCluster({ dataDir, port: freePort(), flags, inside: WITHOUT_UMASK });
   assert.equal(await cluster.stop(), 0);
   assert.deepEqual(exposed(home), []);

@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { join } from "node:path";
 import { openRemoteStore } from "../../../store/client.ts";
-import { denoPorts } from "../../../store/mod.ts";
+import { denoDeps } from "../../../store/mod.ts";
 import { secrets } from "../../../agents/api/resources.ts";
 import type { KubeObject } from "../../../agents/api/meta.ts";
 import { freePort } from "../../free_port.ts";
@@ -21,7 +21,7 @@ const encode = (text: string) => new TextEncoder().encode(text);
 /** The text before the first bytes that look random, of every Secret. */
 async function prefixes({ dataDir }: TestCluster): Promise<string[]> {
   const endpoints = [`unix://${join(dataDir, "store.sock")}`];
-  const store = await openRemoteStore({ endpoints }, denoPorts({ logLevel: "error" }));
+  const store = await openRemoteStore({ endpoints }, denoDeps({ logLevel: "error" }));
   assert("range" in store);
   const [key, rangeEnd] = [encode("/registry/secrets/"), encode("/registry/secrets0")];
   const response = await store.range({ kind: "range", key, rangeEnd });

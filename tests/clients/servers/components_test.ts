@@ -209,7 +209,7 @@ systemTest(
       try {
         await start(
           ...["apiserver", "--datastore-endpoint", member.url, "--port", String(freePort())],
-          ...["--pki-dir", join(directory, "pki"), "--kubeconfig", kubeconfig],
+          ...["--pki-dir", join(directory, "pki"), "--write-kubeconfig", kubeconfig],
         );
         const client = await clientOf({ kubeconfig });
         const [managers, schedulers] = await Promise.all([

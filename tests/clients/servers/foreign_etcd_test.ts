@@ -26,7 +26,7 @@ systemTest(
         const third = ["--data-dir", group.dataDir("x"), "--datastore-endpoint", etcd.urls[0]];
         const { code, stderr } = await balsa(
           "server",
-          "--bind",
+          "--bind-address",
           "127.0.0.1",
           "--port",
           "0",
@@ -60,7 +60,7 @@ systemTest(
         const saved = await group.run(two, "snapshot", "save");
         assert.match(saved, /\(revision [1-9]/);
         const [, archive] = /^saved (\S+) /.exec(saved)!;
-        const passphrase = ["--passphrase-file", join(one.dataDir, "snapshot-passphrase")];
+        const passphrase = ["--snapshot-passphrase-file", join(one.dataDir, "snapshot-passphrase")];
         await Promise.all([again, two].map((server) => group.stop(server)));
         const restored = await balsa(
           ...["snapshot", "restore", archive, ...passphrase],

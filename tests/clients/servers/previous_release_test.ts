@@ -41,7 +41,13 @@ systemTest(
     const restore = (file: string, { dataDir }: TestServer) =>
       group.run(
         { dataDir: group.dataDir(crypto.randomUUID()) },
-        ...["snapshot", "restore", file, "--passphrase-file", join(dataDir, "snapshot-passphrase")],
+        ...[
+          "snapshot",
+          "restore",
+          file,
+          "--snapshot-passphrase-file",
+          join(dataDir, "snapshot-passphrase"),
+        ],
       );
     const previous = group.way = await unpackCommit(COMMITS["1.0.0"], group.dataDir(""));
     let one = await group.start("one");

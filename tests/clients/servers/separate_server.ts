@@ -42,7 +42,7 @@ export class SeparateServer {
     this.#apiServer = await startBalsa(
       [
         ...["apiserver", "--datastore-endpoint", url, "--port", String(this.port)],
-        ...["--pki-dir", join(this.#directory, "pki"), "--kubeconfig", this.kubeconfig],
+        ...["--pki-dir", join(this.#directory, "pki"), "--write-kubeconfig", this.kubeconfig],
       ],
       [],
       way,

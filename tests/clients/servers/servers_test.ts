@@ -51,7 +51,7 @@ async function withServers(
       // Each begins with another member.
       ...["--datastore-endpoint", [0, 1, 2].map((n) => group.urls[(i + n) % 3]).join(",")],
       ...["--pki-dir", join(directory, "pki"), "--port", String(port)],
-      ...(i === 0 ? ["--kubeconfig", kubeconfig] : []),
+      ...(i === 0 ? ["--write-kubeconfig", kubeconfig] : []),
     ]);
     // All at the same time, as after a power failure.
     servers.push(...await Promise.all(flags.map((args) => startBalsa(args))));

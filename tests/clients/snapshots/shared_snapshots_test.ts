@@ -49,7 +49,7 @@ systemTest(
       // A name of an earlier release can be of any cluster.
       await Deno.copyFile(join(shared, first), join(shared, OLD_NAME));
 
-      const pruned = await run("prune", "--keep", "1", ...places[1]);
+      const pruned = await run("prune", "--snapshot-retention", "1", ...places[1]);
       assert.equal(pruned.match(/^removed /gm)?.length, 1, pruned);
       const listed = await run("list", ...places[1]);
       assert.match(
@@ -83,11 +83,22 @@ systemTest(
       }
       assert.deepEqual([files().length, files()[0]], [3, OLD_NAME]);
 
-      const passphrase = ["--passphrase-file", join(clusters[0].dataDir, "snapshot-passphrase")];
+      const passphrase = [
+        "--snapshot-passphrase-file",
+        join(clusters[0].dataDir, "snapshot-passphrase"),
+      ];
       const restored = join(directory, "restored");
       await run("restore", join(shared, OLD_NAME), "-d", restored, ...passphrase);
       // The copy of a cluster is another one: it leaves the snapshots of the first alone.
-      const none = await run("prune", "--keep", "0", "-d", restored, "--snapshot-dir", shared);
+      const none = await run(
+        "prune",
+        "--snapshot-retention",
+        "0",
+        "-d",
+        restored,
+        "--snapshot-dir",
+        shared,
+      );
       assert.match(none, /^nothing to remove/);
     } finally {
       for (const cluster of clusters) await checkStop(cluster);
@@ -110,7 +121,7 @@ systemTest(
     const place = ["-d", join(directory, "damaged"), "--snapshot-dir", shared];
     const listed = await run("list", ...place);
     for (const name of names) assert.ok(listed.includes(name), listed);
-    const pruned = await balsa("snapshot", "prune", "--keep", "0", ...place);
+    const pruned = await balsa("snapshot", "prune", "--snapshot-retention", "0", ...place);
     assert.equal(pruned.code, 1, pruned.stdout);
     assert.equal(Array.from(Deno.readDirSync(shared)).length, 3);
     await Deno.remove(directory, { recursive: true });

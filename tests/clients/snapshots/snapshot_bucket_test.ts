@@ -91,7 +91,15 @@ systemTest(
         assert.match(saved.stdout, /^saved s3:\/\/backups\/balsa\/\w+-\w+\.balsa /, saved.stderr);
         await new Promise((resolve) => setTimeout(resolve, 1000));
       }
-      const pruned = await balsa("snapshot", "prune", "--name", "second", "--keep", "1", ...place);
+      const pruned = await balsa(
+        "snapshot",
+        "prune",
+        "--name",
+        "second",
+        "--snapshot-retention",
+        "1",
+        ...place,
+      );
       assert.match(pruned.stdout, /^removed second-\w+\.balsa from s3:\/\/backups\/balsa\/\n$/);
       const listed = await balsa("snapshot", "list", ...place);
       assert.match(listed.stdout, /^FILE.*\nfirst-.*Z +\d+ +\d+\nsecond-.*Z +\d+ +\d+\n$/);
@@ -99,7 +107,7 @@ systemTest(
 
       const file = `s3://backups/${[...objects.keys()].find((key) => key.includes("first"))}`;
       const elsewhere = await makeDataDir();
-      const passphrase = ["--passphrase-file", join(dataDir, "snapshot-passphrase")];
+      const passphrase = ["--snapshot-passphrase-file", join(dataDir, "snapshot-passphrase")];
       const restored = await balsa(
         "snapshot",
         "restore",

@@ -16,7 +16,7 @@ systemTest(
     const dataDir = await makeDataDir();
     const elsewhere = await makeDataDir();
     const port = freePort();
-    const flags = [...QUIET, "--kubeconfig", join(elsewhere, "admin-kubeconfig")];
+    const flags = [...QUIET, "--write-kubeconfig", join(elsewhere, "admin-kubeconfig")];
     const cluster = await startCluster({ dataDir, port, flags });
     const token = await balsa("token", "create", "--data-dir", dataDir);
     assert.equal(token.code, 0, token.stderr);
@@ -39,7 +39,7 @@ systemTest(
     client.close();
     assert.equal(saved.code, 0, saved.stderr);
     const [, archive] = /^saved (\S+) /.exec(saved.stdout)!;
-    const passphrase = ["--passphrase-file", join(elsewhere, "passphrase")];
+    const passphrase = ["--snapshot-passphrase-file", join(elsewhere, "passphrase")];
     await Deno.copyFile(join(dataDir, "snapshot-passphrase"), passphrase[1]);
     await Deno.copyFile(archive, join(elsewhere, "saved.balsa"));
     await Deno.copyFile(cluster.kubeconfig, join(elsewhere, "old-kubeconfig"));

@@ -48,7 +48,7 @@ for (const kind of ["etcd-3.5", "balsa"] as const) {
           const kubeconfig = join(directory, "second");
           const second = await startBalsa([
             ...["apiserver", ...datastore, "--port", String(freePort())],
-            ...["--pki-dir", join(dataDir, "pki"), "--kubeconfig", kubeconfig],
+            ...["--pki-dir", join(dataDir, "pki"), "--write-kubeconfig", kubeconfig],
           ]);
           running.push(second);
           await assertKept(kubeconfig);

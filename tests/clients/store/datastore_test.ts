@@ -59,7 +59,7 @@ systemTest(
   () =>
     withDirectory(async (directory) => {
       const url = `http://127.0.0.1:${freePort()}`;
-      const flags = ["--data-dir", directory, "--port", "0", "--bind", "127.0.0.1"];
+      const flags = ["--data-dir", directory, "--port", "0", "--bind-address", "127.0.0.1"];
       const result = await balsa("server", ...flags, "--datastore-endpoint", url);
       assert.equal(result.code, 1, result.stdout);
       assert.match(result.stderr, new RegExp(`no datastore responds at ${url}: `));

@@ -4,7 +4,7 @@
  */
 import assert from "node:assert/strict";
 import { join } from "node:path";
-import { denoPorts } from "../../../store/mod.ts";
+import { denoDeps } from "../../../store/mod.ts";
 import { GrpcChannel } from "../../../store/base/grpc/client.ts";
 import { CLIENT_PREFACE, FrameType } from "../../../store/base/http2/frames.ts";
 import { encodeFields } from "../etcd_api/refusals.ts";
@@ -139,7 +139,7 @@ const ATTACKS: Readonly<Record<string, (member: MemberProcess) => Promise<void>>
   },
 
   async "messages over the limit, and messages that are none"(member) {
-    const { timer } = denoPorts();
+    const { timer } = denoDeps();
     const channel = await GrpcChannel.connect({
       address: `127.0.0.1:${member.options.clientPort}`,
       now: () => timer.now(),

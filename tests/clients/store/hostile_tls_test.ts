@@ -5,7 +5,7 @@
 import assert from "node:assert/strict";
 import { join } from "node:path";
 import { openRemoteStore } from "../../../store/client.ts";
-import { denoPorts } from "../../../store/mod.ts";
+import { denoDeps } from "../../../store/mod.ts";
 import { freePort } from "../../free_port.ts";
 import { checkStop, systemTest } from "../../system/tools.ts";
 import { type CertificateFiles, writeCertificates } from "../../system/store/certificates.ts";
@@ -214,7 +214,7 @@ async function open(member: MemberProcess, { ca, cert, key }: CertificateFiles) 
     cert: Deno.readTextFileSync(cert),
     key: Deno.readTextFileSync(key),
   };
-  const ports = { timer: denoPorts().timer, log: () => {} };
+  const ports = { timer: denoDeps().timer, log: () => {} };
   const config = { endpoints: [member.url], requestTimeoutMillis: 3_000, tls };
   const store = await openRemoteStore(config, ports);
   assert("put" in store, JSON.stringify(store));

@@ -57,7 +57,7 @@ for (const [release, commit] of Object.entries(COMMITS)) {
         for (const code of [earlier, current, earlier]) {
           let snapshots = 0;
           const log = (_: string, message: string) => message === "snapshot written" && snapshots++;
-          const deps = { ...code.denoPorts(), log };
+          const deps = { ...code.denoDeps(), log };
           const served = code === current ? await current.openServedStore(options, [], deps) : null;
           const store = served?.store ?? await code.openStore(options, deps);
           try {

@@ -3,7 +3,7 @@
  * fails, and none waits longer than two seconds.
  */
 import assert from "node:assert/strict";
-import { denoPorts } from "../../../store/mod.ts";
+import { denoDeps } from "../../../store/mod.ts";
 import { ProtoWriter } from "../../../store/base/protobuf.ts";
 import { encodePut } from "../../../store/mvcc/request_codec.ts";
 import { GrpcChannel } from "../../../store/base/grpc/client.ts";
@@ -74,7 +74,7 @@ class Writer {
 
 /** A connection that sends each request once, without the client's retries. */
 function connectOnce(url: string): Promise<GrpcChannel> {
-  const { timer } = denoPorts();
+  const { timer } = denoDeps();
   return GrpcChannel.connect({
     address: new URL(url).host,
     connectTimeoutMillis: TIMEOUT_MILLIS,

@@ -15,7 +15,7 @@ const podOf = (name: string, cpu: string) =>
 kind: Pod
 metadata:
   name: ${name}
-  annotations: {balsa/usage-cpu: ${cpu}, balsa/usage-memory: 300Mi}
+  annotations: {balsa.dev/usage-cpu: ${cpu}, balsa.dev/usage-memory: 300Mi}
 spec:
   containers:
   - name: c

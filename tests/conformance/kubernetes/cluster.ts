@@ -59,7 +59,7 @@ export async function withSuiteCluster<T>(
           ...[...joining.trim().split(/\s+/).slice(1), "--node-name", name],
           ...["--data-dir", join(machines.directory, name), "--node-ip", addresses[index]],
           ...["--container-runtime-endpoint", `unix://${runtime.socketPath}`],
-          ...["--cni-conf-dir", runtime.networkDirectory, "--ingress", "on"],
+          ...["--cni-conf-dir", runtime.networkDirectory, "--ingress", "auto"],
           ...["--node-labels", `topology.kubernetes.io/zone=zone${index % ZONES + 1}`],
         ];
         running.push(await startBalsa(flags, inside));

@@ -106,7 +106,7 @@ systemTest(
       try {
         await start(
           ...["apiserver", "--datastore-endpoint", member.url, "--port", String(freePort())],
-          ...["--pki-dir", join(directory, "pki"), "--kubeconfig", kubeconfig],
+          ...["--pki-dir", join(directory, "pki"), "--write-kubeconfig", kubeconfig],
         );
         const kubectl = new Kubectl("kubectl-1.36", { dataDir: directory, kubeconfig });
         await kubectl.ok("create -f -", JOINING);

@@ -42,7 +42,7 @@ function starterOf(command: "up" | "server", dataDir: string) {
     return () => startCluster({ dataDir, port, flags: [...HOLLOW, "--hollow-nodes", "0"] });
   }
   const args = [
-    ...["server", "--data-dir", dataDir, "--bind", "127.0.0.1", "--port", `${port}`],
+    ...["server", "--data-dir", dataDir, "--bind-address", "127.0.0.1", "--port", `${port}`],
     ...["--peer-port", `${freePort()}`, "--etcd-port", `${freePort()}`],
   ];
   return async () => ({

@@ -35,7 +35,7 @@ systemTest(
     const flags = [...HOLLOW, "--hollow-nodes", "0"];
     const port = freePort();
     const outside = `${dataDir}.kubeconfig`;
-    const options = { dataDir, port, flags: [...flags, "--kubeconfig", outside], inside };
+    const options = { dataDir, port, flags: [...flags, "--write-kubeconfig", outside], inside };
     const cluster = { ...await startCluster(options), kubeconfig: outside };
     const client = await clientOf(cluster);
     const nameOf = (i: number) => ({ name: `big${i}`, namespace: "default" });

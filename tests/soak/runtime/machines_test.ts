@@ -70,7 +70,7 @@ class Cluster {
   async start(name: string, joining: readonly string[] = []): Promise<void> {
     const place = ["--data-dir", this.dataDir(name), "--node-name", name];
     // All agents are on this machine, which has one usual directory.
-    const own = ["--root-dir", join(this.dataDir(name), "kubelet"), "--ingress", "on"];
+    const own = ["--root-dir", join(this.dataDir(name), "kubelet"), "--ingress", "auto"];
     const flags = SERVERS.includes(name)
       ? ["server", ...place, ...joining]
       : ["agent", ...place, ...joining, ...await this.#runtimeOf(name), ...own];

@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { join } from "node:path";
 import { openRemoteStore } from "../../../store/client.ts";
-import { denoPorts } from "../../../store/mod.ts";
+import { denoDeps } from "../../../store/mod.ts";
 import { freePort } from "../../free_port.ts";
 import { BALSA, balsaBy, type BalsaProcess, makeDataDir, startBalsa } from "../cluster.ts";
 import { untilPasses } from "../../until.ts";
@@ -75,7 +75,7 @@ export class ServerGroup {
     return await untilPasses(async () => {
       for (const server of this.#running.values()) {
         const endpoints = [`unix://${join(server.dataDir, "store.sock")}`];
-        const store = await openRemoteStore({ endpoints }, denoPorts({ logLevel: "error" }));
+        const store = await openRemoteStore({ endpoints }, denoDeps({ logLevel: "error" }));
         if (!("put" in store)) continue;
         const { leaderId, memberId } = store.status();
         await store.close();

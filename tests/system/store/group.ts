@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { join } from "node:path";
 import { openRemoteStore, type RemoteStoreConfig } from "../../../store/client.ts";
-import { denoPorts, type Store } from "../../../store/mod.ts";
+import { denoDeps, type Store } from "../../../store/mod.ts";
 import { freePort } from "../../free_port.ts";
 import {
   Etcdctl,
@@ -103,7 +103,7 @@ export class Group {
 
   connect(url: string): Promise<Store> {
     const config = { endpoints: [url], requestTimeoutMillis: 1_000, tls: this.options.tls };
-    const ports = { timer: denoPorts().timer, log: () => {} };
+    const ports = { timer: denoDeps().timer, log: () => {} };
     return untilPasses(async () => {
       const store = await openRemoteStore(config, ports);
       if ("put" in store) return store;

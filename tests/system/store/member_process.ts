@@ -4,7 +4,7 @@
  */
 import assert from "node:assert/strict";
 import { openRemoteStore } from "../../../store/client.ts";
-import { denoPorts, type Store } from "../../../store/mod.ts";
+import { denoDeps, type Store } from "../../../store/mod.ts";
 import { freePort } from "../../free_port.ts";
 import { projectRoot } from "../../source_tree.ts";
 import { type CommandResult, run, SHORT_GO_RUN } from "../cluster.ts";
@@ -219,7 +219,7 @@ export class Etcdctl {
  * Errors: fails the test if no server responds.
  */
 export async function connect(...endpoints: string[]): Promise<Store> {
-  const ports = { timer: denoPorts().timer, log: () => {} };
+  const ports = { timer: denoDeps().timer, log: () => {} };
   const store = await openRemoteStore({ endpoints }, ports);
   assert("put" in store, JSON.stringify(store));
   return store;

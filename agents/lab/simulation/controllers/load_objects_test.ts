@@ -9,7 +9,7 @@ import { fromObjects, listObjects, type LoadedObjects, loadObjects } from "./loa
 import { runCluster } from "./run.ts";
 
 const template = (app: string, more = {}) => ({
-  metadata: { labels: { app }, annotations: { "balsa/run-seconds": "86400" } },
+  metadata: { labels: { app }, annotations: { "balsa.dev/duration": "86400s" } },
   spec: { containers: [{ name: app, image: "i" }], ...more },
 });
 const selecting = (app: string) => ({

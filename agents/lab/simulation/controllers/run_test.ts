@@ -51,7 +51,7 @@ const image = (name: string) => ({
 });
 
 /** Ninety percent of each container's requests. */
-const USAGE = { "balsa/usage-cpu": "900m" };
+const USAGE = { "balsa.dev/usage-cpu": "900m" };
 
 async function run(objects: readonly Draft[], hours: number | null, seed = 1): Promise<RunResult> {
   const found = objects.map((object, line) => ({ object: object as never, file: "test", line }));
@@ -75,7 +75,7 @@ interface Case {
 }
 
 const failing = job({ backoffLimit: 2 }, "1m");
-Object.assign(failing.spec.template.metadata.annotations, { "balsa/exit-code": "1" });
+Object.assign(failing.spec.template.metadata.annotations, { "balsa.dev/exit-code": "1" });
 
 const CASES: readonly Case[] = [
   {

@@ -1,6 +1,6 @@
 /** Creates a data directory from the etcd snapshot and the files of a kubeadm cluster. */
 import { dirname, join } from "node:path";
-import { denoPorts, openStore, type RequestOp } from "../../../../store/mod.ts";
+import { denoDeps, openStore, type RequestOp } from "../../../../store/mod.ts";
 import { configMaps, leases } from "../../../api/resources.ts";
 import { formatTime } from "../../../api/time.ts";
 import { encodeStored } from "../../../apiserver/cache/stored_bytes.ts";
@@ -83,7 +83,7 @@ async function fill(
   }
   const restored = await restoreStore(snapshot, stage);
   const options = { dataDirectory: join(stage, "store") };
-  const store = await openStore(options, denoPorts({ logLevel: "error" }));
+  const store = await openStore(options, denoDeps({ logLevel: "error" }));
   try {
     expectKind(await store.txn({ kind: "txn", compare: [], success: changes, failure: [] }), "txn");
   } finally {

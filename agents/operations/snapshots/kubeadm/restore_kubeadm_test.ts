@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { createHash, createPublicKey } from "node:crypto";
 import { dirname, join } from "node:path";
-import { denoPorts, openStore } from "../../../../store/mod.ts";
+import { denoDeps, openStore } from "../../../../store/mod.ts";
 import { snapshotOf } from "../../../../tests/fakes/etcd_snapshot.ts";
 import type { KubeObject } from "../../../api/meta.ts";
 import { openPki } from "../../../apiserver/auth/ca.ts";
@@ -177,12 +177,12 @@ Deno.test("up and server inherit the cluster's flags; the old control plane's ke
   });
   assert.deepEqual(await flagsOf("up"), { ...server, "cri": "none", "hollow-nodes": "0" });
   assert.deepEqual(await flagsOf("agent"), {});
-  assert.equal((await flagsOf("server", { BALSA_BIND: "::1" }))["bind-address"], "::1");
+  assert.equal((await flagsOf("server", { BALSA_BIND_ADDRESS: "::1" }))["bind-address"], "::1");
   for (const path of ["pki", "pki/ca.key", "config/encryption-provider-config"]) {
     assert.equal((await Deno.stat(join(dataDir, path))).mode! & 0o077, 0, path);
   }
   const options = { dataDirectory: join(dataDir, "store") };
-  const store = await openStore(options, denoPorts({ logLevel: "error" }));
+  const store = await openStore(options, denoDeps({ logLevel: "error" }));
   const all = await store.range({ kind: "range", key: encodeKey("/"), rangeEnd: encodeKey("0") });
   await store.close();
   assert(all.kind === "range");
@@ -268,7 +268,7 @@ Deno.test("kubeadm's DNS domain is reported, and agents use it", async () => {
   assert.match(report.join("\n"), /DNS domain: corp\.example,/);
   await restore(source.dataDir);
   const options = { dataDirectory: join(source.dataDir, "store") };
-  const store = await openStore(options, denoPorts({ logLevel: "error" }));
+  const store = await openStore(options, denoDeps({ logLevel: "error" }));
   const key = encodeKey("/registry/configmaps/kube-system/balsa-existing-addons");
   const found = await store.range({ kind: "range", key });
   await store.close();

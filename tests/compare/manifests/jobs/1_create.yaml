@@ -23,7 +23,7 @@ metadata: { name: failing }
 spec:
   backoffLimit: 0
   template:
-    metadata: { annotations: { balsa/exit-code: "3" } }
+    metadata: { annotations: { balsa.dev/exit-code: "3" } }
     spec: { restartPolicy: Never, containers: [{ name: main, image: "job:1" }] }
 ---
 apiVersion: batch/v1

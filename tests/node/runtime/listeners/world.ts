@@ -93,7 +93,7 @@ export class World implements AsyncDisposable {
     const { ports } = this;
     await Deno.writeTextFile(this.#path("tokens.csv"), `${TOKEN},test,1,system:masters\n`);
     await this.#start(
-      ...["server", "--data-dir", this.#path("server"), "--bind", LOOPBACK],
+      ...["server", "--data-dir", this.#path("server"), "--bind-address", LOOPBACK],
       ...["--port", ports["API server"], "--etcd-port", ports["etcd port of a server"]],
       ...["--peer-port", ports["peer port of a server"]],
       ...["--token-auth-file", this.#path("tokens.csv")],
@@ -110,7 +110,7 @@ export class World implements AsyncDisposable {
     const joining = await this.#run("token", "create", "--data-dir", this.#path("server"));
     await this.#start(
       ...["agent", ...joining.trim().split(/\s+/).slice(2), "--data-dir", this.#path("agent")],
-      ...["--root-dir", this.#path("kubelet"), "--address", LOOPBACK],
+      ...["--root-dir", this.#path("kubelet"), "--bind-address", LOOPBACK],
       ...["--port", this.ports["kubelet"], "--node-name", "node", "--node-ip", LOOPBACK],
       ...runtimeFlags(runtime),
     );
@@ -174,7 +174,7 @@ export class World implements AsyncDisposable {
     );
     const [http, health] = this.plainPorts;
     await this.#start(
-      ...["ingress", "--kubeconfig", this.#path("token.kubeconfig"), "--address", LOOPBACK],
+      ...["ingress", "--kubeconfig", this.#path("token.kubeconfig"), "--bind-address", LOOPBACK],
       ...["--https-port", this.ports["Gateway that validates clients"]],
       ...["--http-port", http, "--health-port", health],
     );
