@@ -126,15 +126,12 @@ export class NodeStatus {
     this.#logged.set(subject, message);
   }
 
-  /** Publishes the directories that are elsewhere or without volumes, for `balsa status`. */
+  /** Publishes the directories without volumes, for `balsa status`. */
   async reportKept(kept: readonly VolumeDirectory[] | null): Promise<void> {
     const { annotations, name, uid } = this.#object.metadata;
     if (kept === null || uid === undefined) return;
-    for (const { claim = "unknown", isOutside, path } of kept) {
-      const state = isOutside
-        ? `has the files of claim ${claim}, outside of this node's directory of volumes`
-        : `is kept without its volume; its claim was ${claim}`;
-      this.#warnOnce(path, `${path} ${state}`);
+    for (const { claim = "unknown", path } of kept) {
+      this.#warnOnce(path, `${path} is kept without its volume; its claim was ${claim}`);
     }
     const text = kept.length === 0 ? null : JSON.stringify(kept.slice(0, MAX_KEPT));
     if (text === (annotations?.[KEPT_DIRECTORIES] ?? null)) return;

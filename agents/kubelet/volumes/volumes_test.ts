@@ -14,6 +14,7 @@ import { configMaps, persistentVolumeClaims, persistentVolumes } from "../../api
 import type { Client } from "../../client/client.ts";
 import { PodReferences } from "../references/pod_references.ts";
 import { ClaimedVolumes } from "./claimed_volumes.ts";
+import { refuseVolumesElsewhere } from "./volume_notes.ts";
 import type { VolumeContext } from "./contract.ts";
 import { mountedImages, mountsImages } from "./image.ts";
 import { readOnlyVolumes } from "./kinds.ts";
@@ -442,8 +443,6 @@ Deno.test("a claim's data moves with the data directory, and is never replaced b
     await claimDirectory(client, join(old, "volumes"));
     const path = String((await setUpVolumes(pod, at(old))).get("d"));
     await Deno.writeTextFile(join(path, "file"), "kept");
-    // As after a restore next to the old data directory.
-    assert.equal((await setUpVolumes(pod, at(join(root, "beside")))).get("d"), path);
     await Deno.rename(old, moved);
     const now = String((await setUpVolumes(pod, at(moved))).get("d"));
     assert.equal(await Deno.readTextFile(join(now, "file")), "kept");
@@ -455,21 +454,42 @@ Deno.test("a claim's data moves with the data directory, and is never replaced b
     assert.equal((await setUpVolumes(pod, at(moved))).get("d"), now);
   }));
 
-Deno.test("a volume in an earlier data directory is reported until it is moved", () =>
+Deno.test("a restored copy neither uses nor deletes the volume of the original", () =>
   withDirectory(async (root) => {
-    const [old, own] = [join(root, "volumes"), join(root, "restored")];
+    const [original, own] = [join(root, "volumes"), join(root, "copy")];
     const { client, context } = world(root);
     const pod = POD([{ name: "d", persistentVolumeClaim: { claimName: "data" } }]);
-    await claimDirectory(client, old);
-    await setUpVolumes(pod, context);
+    await claimDirectory(client, original);
     const claims = new ClaimedVolumes(client, own);
-    await setUpVolumes(pod, { ...context, claims });
-    await claims.removeDeleted([pod]);
-    const path = join(old, "v");
-    assert.deepEqual(claims.kept, [{ path, claim: "default/data", isOutside: true }]);
-    await Deno.rename(path, join(own, "v"));
-    await claims.removeDeleted([pod]);
-    assert.deepEqual(claims.kept, []);
+    const missing = /restore it at \S+copy\/v, .* it was created at \S+volumes\/v$/;
+    await Deno.mkdir(join(original, "v"), { recursive: true });
+    await assert.rejects(setUpVolumes(pod, { ...context, claims }), missing, "without a finalizer");
+    await setUpVolumes(pod, context);
+    await assert.rejects(setUpVolumes(pod, { ...context, claims }), missing);
+    await client.patch(persistentVolumes, { name: "v", subresource: "status" }, {
+      type: "application/merge-patch+json",
+      body: { status: { phase: "Released" } },
+    });
+    await client.delete(persistentVolumes, { name: "v" });
+    await claims.removeDeleted([]);
+    await assert.rejects(client.get(persistentVolumes, { name: "v" }), /not found/);
+    assert((await Deno.stat(join(original, "v"))).isDirectory);
+  }));
+
+Deno.test("a node does not start while a volume is only at the path that 1.4.0 has noted", () =>
+  withDirectory(async (root) => {
+    const [path, own] = [join(root, "v"), join(root, "volumes")];
+    await Deno.mkdir(own);
+    await Deno.writeTextFile(join(own, "v.claim"), JSON.stringify({ path, claim: "shop/db" }));
+    // Its pods wait for a lost volume; the others run.
+    await refuseVolumesElsewhere(own);
+    await Deno.mkdir(path);
+    const advice = `stop their pods, and move ${path} (claim shop/db) to ${own}/v; ` +
+      "copy them if another cluster uses them too";
+    await assert.rejects(refuseVolumesElsewhere(own), { advice });
+    // As after the tar of the original was unpacked in a copy.
+    await Deno.mkdir(join(own, "v"));
+    await refuseVolumesElsewhere(own);
   }));
 
 Deno.test("a volume without a directory can be deleted, even after a failed write", () =>

@@ -17,19 +17,17 @@ export function keptVolumes(
   volumes: readonly KubeObject[],
 ): readonly KeptVolume[] {
   const used = new Set(volumes.map((one) => pathOfVolume(one)?.replace(/\/+$/, "")));
-  return nodes.flatMap(reportedDirectories)
-    .filter(({ isOutside, path }) => !isOutside && !used.has(path));
+  return nodes.flatMap(reportedDirectories).filter(({ path }) => !used.has(path));
 }
 
 /** The valid entries of a node's annotation. */
-export function reportedDirectories({ metadata }: KubeObject): readonly KeptVolume[] {
+function reportedDirectories({ metadata }: KubeObject): readonly KeptVolume[] {
   const reported = parseOrNull(metadata.annotations?.[KEPT_DIRECTORIES] ?? "[]");
   return (Array.isArray(reported) ? reported : [])
     .filter((one) => typeof one?.path === "string")
-    .map(({ claim, isOutside, path }) => ({
+    .map(({ claim, path }) => ({
       node: metadata.name!,
       path,
       ...typeof claim === "string" && { claim },
-      ...isOutside === true && { isOutside },
     }));
 }

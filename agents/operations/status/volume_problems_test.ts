@@ -1,20 +1,12 @@
 /** Tests of what `balsa status` shows about the files of claims. */
 import assert from "node:assert/strict";
-import {
-  KEPT_DIRECTORIES,
-  localPathMarks,
-  VOLUMES_DIRECTORY,
-} from "../../api/kinds/storage/local_path.ts";
+import { localPathMarks, VOLUMES_DIRECTORY } from "../../api/kinds/storage/local_path.ts";
 import type { KubeObject } from "../../api/meta.ts";
-import { keptVolumes } from "./kept_volumes.ts";
 import { type ClusterFacts, formatStatus, planStatus } from "./plan_status.ts";
 import { volumesDirectories } from "./volume_problems.ts";
 
-function nodeOf(name: string, directory: string, reported: readonly object[] = []): KubeObject {
-  const annotations = {
-    [VOLUMES_DIRECTORY]: directory,
-    [KEPT_DIRECTORIES]: JSON.stringify(reported),
-  };
+function nodeOf(name: string, directory: string): KubeObject {
+  const annotations = { [VOLUMES_DIRECTORY]: directory };
   const conditions = [{ type: "Ready", status: "True" }];
   return { metadata: { name, annotations }, status: { conditions } };
 }
@@ -46,16 +38,6 @@ Deno.test("the status names the directories for a backup of volumes", () => {
   assert.match(
     textOf({ nodes, volumesDirectories: found }),
     /\nvolumes +\/x on a, b\nvolumes +\/y on c\n\nall is well/,
-  );
-});
-
-Deno.test("a volume outside of its node's directory is a problem, with the command to move it", () => {
-  const reported = [{ path: "/old dir/pvc-1", claim: "shop/db", isOutside: true }];
-  const nodes = [nodeOf("a", "/new/volumes", reported)];
-  assert.deepEqual(keptVolumes(nodes, []), []);
-  assert.match(
-    textOf({ nodes }),
-    /! a backup of \/new\/volumes on a lacks .* shop\/db.*\n.* mv '\/old dir\/pvc-1' \/new\/volumes\/$/,
   );
 });
 

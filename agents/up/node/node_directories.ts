@@ -68,8 +68,17 @@ export async function directoriesOf(
   const logs = join(root, "logs");
   const usual = root === USUAL_ROOT && !await exists(logs) ? USUAL_LOGS : logs;
   const logRoot = resolve(podLogsDir ?? record?.podLogsDir ?? usual);
-  const isOwn = record === null || root === ownRoot(record.dataDir);
-  return { root, logRoot, volumesDirectory: join(isOwn ? root : record.dataDir, "volumes") };
+  const parent = record === null ? root : await parentOfVolumes(record.dataDir, root);
+  return { root, logRoot, volumesDirectory: join(parent, "volumes") };
+}
+
+/** A node's root can change, as when a second cluster takes the usual one. Its volumes stay. */
+async function parentOfVolumes(dataDir: string, root: string): Promise<string> {
+  const own = ownRoot(dataDir);
+  if (await linkedRoot(dataDir) !== null) return dataDir;
+  const [usual, other] = root === own ? [own, dataDir] : [dataDir, own];
+  const hasVolumes = (parent: string) => hasEntries(join(parent, "volumes"));
+  return !await hasVolumes(usual) && await hasVolumes(other) ? other : usual;
 }
 
 /**
@@ -95,13 +104,20 @@ export async function findRoots(
 
 /**
  * Records the owner of the root, and links `DATA-DIR/kubelet` to it.
- * Errors: rejects with StartupError if another node runs there, or has claimed it in the meantime.
+ * Errors: rejects with StartupError if another node runs there, has pods with volumes there, or has
+ * claimed it in the meantime.
  */
 export async function claimRoot(root: string, record: NodeRecord): Promise<void> {
   const dataDir = resolve(record.dataDir);
   const owner = (await readRecord(root))?.dataDir ?? dataDir;
   if (owner !== dataDir && await isKubeletRunning(root)) {
     throw new StartupError(`the node of ${owner} uses ${root}`, "stop it first");
+  }
+  if (owner !== dataDir && await hasPodsWithVolumes(owner, root)) {
+    throw new StartupError(
+      `the pods in ${root} would keep writing to the volumes of ${owner}`,
+      `first remove them with balsa cleanup --data-dir ${owner}`,
+    );
   }
   const own = ownRoot(dataDir);
   const linked = await linkedRoot(dataDir);
@@ -117,6 +133,13 @@ export async function claimRoot(root: string, record: NodeRecord): Promise<void>
     throw new StartupError(`another node has just started to use ${root}`, "start this one again");
   });
   if (root !== own && linked !== root && !await exists(own)) await Deno.symlink(root, own);
+}
+
+/** False for a copy of the root of that data directory. */
+async function hasPodsWithVolumes(dataDir: string, root: string): Promise<boolean> {
+  return root === (await linkedRoot(dataDir) ?? ownRoot(dataDir)) &&
+    await hasEntries(join(root, "pods")) &&
+    await hasEntries((await directoriesOf(root)).volumesDirectory);
 }
 
 /**
@@ -165,8 +188,7 @@ export async function isKubeletRunning(root: string): Promise<boolean> {
 async function isFree(root: string, dataDir: string): Promise<boolean> {
   const record = await readRecord(root);
   if (record !== null) return record.dataDir === dataDir || !await exists(record.dataDir);
-  const pods = await Array.fromAsync(Deno.readDir(join(root, "pods"))).catch(() => []);
-  return pods.length === 0 && !await isKubeletRunning(root);
+  return !await hasEntries(join(root, "pods")) && !await isKubeletRunning(root);
 }
 
 /** A kubelet's directory in the data directory, or the link to it. */
@@ -176,6 +198,10 @@ export function ownRoot(dataDir: string): string {
 
 async function linkedRoot(dataDir: string): Promise<string | null> {
   return await Deno.readLink(ownRoot(dataDir)).catch(() => null);
+}
+
+async function hasEntries(directory: string): Promise<boolean> {
+  return (await Array.fromAsync(Deno.readDir(directory)).catch(() => [])).length > 0;
 }
 
 function exists(path: string): Promise<boolean> {

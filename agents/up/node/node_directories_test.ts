@@ -108,3 +108,30 @@ Deno.test("the root of an emptied data directory is found, but only for that dir
     await claim(join(dataDir, "../moved"), dataDir);
     assert.deepEqual(await findRoots([dataDir], usual), []);
   }));
+
+Deno.test("a node finds its volumes after its root has changed", () =>
+  withDirectories(async (usual, dataDir) => {
+    const own = join(dataDir, "kubelet");
+    const volumesWith = async (root: string) => {
+      await claim(root, dataDir);
+      return (await directoriesOf(root)).volumesDirectory;
+    };
+    await Deno.mkdir(join(await volumesWith(usual), "pvc-1"), { recursive: true });
+    assert.equal(await volumesWith(own), join(dataDir, "volumes"));
+    await Deno.rename(join(dataDir, "volumes"), join(own, "volumes"));
+    assert.equal(await volumesWith(own), join(own, "volumes"));
+    assert.equal(await volumesWith(usual), join(own, "volumes"));
+  }));
+
+Deno.test("a node adopts no pods whose volumes are in another data directory", () =>
+  withDirectories(async (usual, dataDir) => {
+    const copy = join(dataDir, "../copy");
+    await Deno.mkdir(copy);
+    await claim(usual, dataDir);
+    await Deno.mkdir(join(usual, "pods/u1"), { recursive: true });
+    await Deno.mkdir(join(dataDir, "volumes/pvc-1"), { recursive: true });
+    await assert.rejects(claim(usual, copy), /would keep writing to the volumes of \S+data$/);
+    await claim(usual, dataDir);
+    await Deno.rename(join(dataDir, "volumes"), join(copy, "volumes"));
+    await claim(usual, copy);
+  }));

@@ -79,7 +79,7 @@ async function sandboxesOfNode(
 }
 
 /** @returns null if it is not registered */
-export function readNode(client: Client, name: string): Promise<KubeObject | null> {
+function readNode(client: Client, name: string): Promise<KubeObject | null> {
   return client.get<KubeObject>(nodes, { name }).catch((error) => {
     if (error instanceof ApiError && error.code === 404) return null;
     throw error;

@@ -8,7 +8,7 @@ import type { KubeObject } from "../../meta.ts";
 export const LOCAL_PATH = "balsa/local-path";
 /** Annotation of a node: the directory that contains its volumes. */
 export const VOLUMES_DIRECTORY = "balsa/volumes-folder";
-/** Annotation of a node: JSON of its `VolumeDirectory`s whose volumes don't exist, or are outside. */
+/** Annotation of a node: JSON of its `VolumeDirectory`s whose volumes don't exist. */
 export const KEPT_DIRECTORIES = "balsa/kept-volumes";
 /** Annotation of a volume: the name of the node with its directory. */
 const VOLUME_NODE = "balsa/node";
@@ -19,8 +19,6 @@ export interface VolumeDirectory {
   readonly path: string;
   /** `namespace/name` of its last claim; absent = unknown. */
   readonly claim?: string;
-  /** True if its volume exists, but it is not in the node's directory of volumes. */
-  readonly isOutside?: boolean;
 }
 
 /** The path of a `hostPath` or `local` volume. */

@@ -103,12 +103,16 @@ export const SHORT: Histories = {
     await checkAdopted(drill);
     assert.equal(await drill.pod(CONTAINER), container);
   },
-  async "a restore into another directory, which adopts the pods"(drill) {
+  async "a restore into another directory, which uses only its own volumes"(drill) {
+    const original = join(drill.dataDir, "volumes");
     await restoreBeside(drill, await drill.save(), "second");
     const root = await adviceOf(drill.start(), /run twice.*start with --root-dir (\S+)/s);
-    await drill.start("--root-dir", root);
-    await drill.cluster.shows(/claims are still in \S+\/volumes: don't delete it/);
-    await drill.count();
+    const adoption = drill.start("--root-dir", root);
+    await cleanUp(await adviceOf(adoption, /keep writing.*balsa cleanup --data-dir (\S+)/s));
+    await drill.start();
+    const missing = `restore it at ${drill.dataDir}/volumes/pvc-`;
+    await drill.kubectl.until("get events", (text) => text.includes(missing));
+    await Deno.rename(original, join(drill.dataDir, "volumes"));
     await checkAdopted(drill);
   },
   async "balsa status names the files of the claim that the restore has removed"(drill) {
@@ -142,8 +146,10 @@ export const LONG: Histories = {
   async "one snapshot is restored twice, each time after a clean-up"(drill) {
     const restore = await drill.save();
     for (const name of ["third", "fourth"]) {
+      const original = join(drill.dataDir, "volumes");
       await restoreBeside(drill, restore, name);
       await cleanUp(await adviceOf(drill.start(), /balsa cleanup --data-dir (\S+)/));
+      await Deno.rename(original, join(drill.dataDir, "volumes"));
       await drill.start();
       await drill.count();
     }
