@@ -60,10 +60,7 @@ Deno.test("a local-path claim gets a directory on the node of its pod", async ()
   const { volume, world } = await make();
   const [{ metadata: { uid } }] = world.api.all("persistentvolumeclaims");
   assert.equal(volume.metadata.name, `pvc-${uid}`);
-  assert.deepEqual(volume.spec.hostPath, {
-    path: `/data/volumes/pvc-${uid}`,
-    type: "DirectoryOrCreate",
-  });
+  assert.deepEqual(volume.spec.local, { path: `/data/volumes/pvc-${uid}` });
   assert.deepEqual(volume.spec.nodeAffinity.required.nodeSelectorTerms, [{
     matchExpressions: [{ key: "kubernetes.io/hostname", operator: "In", values: ["host-1"] }],
   }]);
@@ -71,7 +68,7 @@ Deno.test("a local-path claim gets a directory on the node of its pod", async ()
   assert.equal(world.events.length, 1);
   assert.equal(world.events[0].message, `Successfully provisioned volume pvc-${uid}`);
   const silent = await make({ node: "n2" });
-  assert.match(silent.volume.spec.hostPath.path, /^\/var\/lib\/balsa\/volumes\/pvc-/);
+  assert.match(silent.volume.spec.local.path, /^\/var\/lib\/balsa\/volumes\/pvc-/);
 });
 
 Deno.test("unsupported local-path claims are rejected, and the selected node is reset if it does not exist", async () => {
@@ -140,8 +137,11 @@ Deno.test("a released local-path volume is deleted after its directory, or with 
   assert.equal(await left({ policy: "Retain", isDeleted: true }), "gone");
 });
 
-Deno.test("a class can select volumes of the type local", async () => {
-  const metadata = { name: "local-path", annotations: { defaultVolumeType: "local" } };
+Deno.test("a class can select volumes of the type hostPath", async () => {
+  const metadata = { name: "local-path", annotations: { defaultVolumeType: "hostPath" } };
   const { volume: { metadata: { name }, spec } } = await make({ ofClass: { metadata } });
-  assert.deepEqual([spec.hostPath, spec.local], [undefined, { path: `/data/volumes/${name}` }]);
+  assert.deepEqual([spec.hostPath, spec.local], [{
+    path: `/data/volumes/${name}`,
+    type: "DirectoryOrCreate",
+  }, undefined]);
 });

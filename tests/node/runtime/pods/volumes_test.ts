@@ -100,10 +100,10 @@ systemTest(
       await test.step("the directory is deleted with the claim", async () => {
         await kubectl.ok(`delete pod reader ${TIMEOUT}`);
         const [{ spec }] = JSON.parse(await kubectl.ok("get pv -o json")).items;
-        assert.equal((await Deno.stat(`${spec.hostPath.path}/file`)).size, 5);
+        assert.equal((await Deno.stat(`${spec.local.path}/file`)).size, 5);
         await kubectl.ok(`delete pvc data ${TIMEOUT}`);
         await kubectl.until("get pv -o name", (text) => text === "");
-        await assert.rejects(Deno.stat(spec.hostPath.path), Deno.errors.NotFound);
+        await assert.rejects(Deno.stat(spec.local.path), Deno.errors.NotFound);
       });
     } finally {
       await checkStop(cluster);
