@@ -1,9 +1,8 @@
-/** Tests of exact 64-bit integers in JSON, YAML and CBOR. */
+/** Tests of exact 64-bit integers in JSON and YAML. */
 import assert from "node:assert/strict";
 import fc from "fast-check";
 import { decodeMember, encodeMember } from "../../store/member/membership.ts";
 import { durationMillis, exactInteger, int64Of, parseExactJson } from "./large_integers.ts";
-import { decodeCbor, encodeCbor } from "./schema/cbor.ts";
 import { formatYaml, parseYaml } from "./text/yaml.ts";
 
 const int64 = fc.oneof(
@@ -25,7 +24,7 @@ Deno.test("large integers: the store in the same process still reads its members
   assert.equal(decodeMember(encodeMember(member))?.id, member.id);
 });
 
-Deno.test("large integers: each int64 keeps its digits in JSON, YAML and CBOR", () => {
+Deno.test("large integers: each int64 keeps its digits in JSON and YAML", () => {
   fc.assert(
     fc.property(int64, fc.nat(40), (integer, padding) => {
       const text = `{"${"x".repeat(padding)}":[${integer}],"__proto__":${integer}}`;
@@ -33,9 +32,6 @@ Deno.test("large integers: each int64 keeps its digits in JSON, YAML and CBOR", 
       assert.equal(JSON.stringify(value), text);
       assert.equal(int64Of(parseExactJson(`${integer}`)), integer);
       assert.deepEqual(parseYaml(formatYaml(value)).value, value);
-      assert.deepEqual(decodeCbor(encodeCbor(value)), { kind: "ok", value });
-      // Major types 0 and 1 are integers.
-      assert.equal(encodeCbor(exactInteger(integer))[3] >> 5, integer < 0n ? 1 : 0);
     }),
     { numRuns: 300 },
   );

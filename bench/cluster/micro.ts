@@ -2,7 +2,6 @@
 import { Bench } from "tinybench";
 import { applyMergePatch } from "../../agents/api/patch/merge_patch.ts";
 import { parseQuantity } from "../../agents/api/quantity.ts";
-import { decodeCbor, encodeCbor } from "../../agents/api/schema/cbor.ts";
 import { decodeObject } from "../../agents/api/schema/protobuf.ts";
 import { encodeObject } from "../../agents/api/schema/protobuf_encode.ts";
 import { matchesLabels, parseLabelSelector } from "../../agents/api/selector.ts";
@@ -85,7 +84,6 @@ export async function benchMicro(millis: number): Promise<DataItem[]> {
   const json = JSON.stringify(POD);
   const type = "io.k8s.api.core.v1.Pod";
   const bytes = encodeObject(type, POD);
-  const cbor = encodeCbor(POD);
   const selector = parseLabelSelector("app=web,tier in (front, back),!canary");
   if (selector.kind !== "ok") throw new Error("the selector is wrong");
   const manifest = "apiVersion: v1\nkind: Pod\nmetadata: {name: web}\nspec:\n  containers:\n" +
@@ -95,8 +93,6 @@ export async function benchMicro(millis: number): Promise<DataItem[]> {
     .add("Pod from JSON, by the runtime", () => void JSON.parse(json))
     .add("Pod to protobuf", () => void encodeObject(type, POD))
     .add("Pod from protobuf", () => void decodeObject(bytes))
-    .add("Pod to CBOR", () => void encodeCbor(POD))
-    .add("Pod from CBOR", () => void decodeCbor(cbor))
     .add(
       "merge patch of a Pod's status",
       () => void applyMergePatch(POD, { status: { phase: "Succeeded" } }),

@@ -257,10 +257,6 @@ const CHOSEN: readonly Known[] = [
     path: /^(type|mark)/,
   },
   {
-    reason: "Balsa serves CBOR, which upstream keeps behind a feature gate",
-    step: /^formats application\/cbor/,
-  },
-  {
     reason: "upstream answers with JSON where lists of metadata are accepted as protobuf",
     step: /^formats .*protobuf;as=PartialObjectMetadata/,
   },

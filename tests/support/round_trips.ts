@@ -3,7 +3,6 @@ import assert from "node:assert/strict";
 import { equalJson } from "../../agents/api/json_values.ts";
 import type { KubeObject } from "../../agents/api/meta.ts";
 import type { Resource } from "../../agents/api/resource.ts";
-import { decodeCbor, encodeCbor } from "../../agents/api/schema/cbor.ts";
 import { decodeObject } from "../../agents/api/schema/protobuf.ts";
 import { encodeObject } from "../../agents/api/schema/protobuf_encode.ts";
 import { checkDecoded } from "../../agents/api/schema/strict.ts";
@@ -20,8 +19,6 @@ export function checkTrips(row: Resource, object: KubeObject): void {
   assert.deepEqual(JSON.parse(JSON.stringify(tidy)), tidy, `${name} through JSON`);
   const again = checkDecoded(row.typeName, structuredClone(tidy));
   assert.ok(again.kind === "ok" && equalJson(again.value, tidy), `${name} is tidied once`);
-  const cbor = decodeCbor(encodeCbor(tidy));
-  assert.ok(cbor.kind === "ok" && equalJson(cbor.value, tidy), `${name} through CBOR`);
   const bytes = encodeObject(row.typeName, object);
   const decoded = decodeObject(bytes);
   assert.ok(decoded.kind === "ok", `${name} through protobuf`);

@@ -1,4 +1,4 @@
-/** Tests that kinds without upstream's golden objects survive JSON, CBOR and protobuf. */
+/** Tests that kinds without upstream's golden objects survive JSON and protobuf. */
 import assert from "node:assert/strict";
 import { resources } from "../resources.ts";
 import { prepared } from "../../../tests/support/kinds.ts";

@@ -61,7 +61,7 @@ Deno.test("HTTP/2: responses of the same length have their own status, type and 
   const json = bytesResponse(200, new Uint8Array(5), "application/json");
   const variants = [
     { ...json, status: 201 },
-    { ...json, contentType: "application/cbor" },
+    { ...json, contentType: "application/yaml" },
     { ...json, headers: ["warning", "299 - x"] },
     { ...json, flowHeaders: ["x-kubernetes-pf-flowschema-uid", "u"] },
     bytesResponse(200, new Uint8Array(6), "application/json"),

@@ -8,7 +8,6 @@ import {
 } from "../../../tests/fakes/api_server.ts";
 import { define, definition, type Json, widget, WIDGETS } from "../../../tests/fakes/widgets.ts";
 import { exactInteger } from "../../api/large_integers.ts";
-import { decodeCbor, encodeCbor } from "../../api/schema/cbor.ts";
 import { decodeObject } from "../../api/schema/protobuf.ts";
 import { encodeObject } from "../../api/schema/protobuf_encode.ts";
 import { pods } from "../../api/resources.ts";
@@ -120,24 +119,19 @@ apiTest("large integers: exact in a custom resource", async (api) => {
   await checkVerbs(api, WIDGET);
 });
 
-apiTest("large integers: exact in bodies of YAML, CBOR and protobuf", async (api) => {
+apiTest("large integers: exact in bodies of YAML and protobuf", async (api) => {
   const pod = { apiVersion: "v1", kind: "Pod", metadata: { name: "p" }, spec: podSpec(MAX) };
   const yaml = `# ${"long ".repeat(2000)}\n${JSON.stringify(pod)}`;
   for (const body of [yaml, yaml.replaceAll("long ", "")]) {
     assertHas(await api.ask("POST", `${PODS}?dryRun=All`, body, sentAs("application/yaml")), MAX);
   }
-  const formats = [
-    { type: "application/cbor", body: encodeCbor(pod), decode: decodeCbor },
-    { type: PROTOBUF, body: encodeObject(pods.typeName, pod), decode: decodeObject },
-  ];
-  for (const { type, body, decode } of formats) {
-    const headers = { "content-type": type, accept: type };
-    const { response } = await api.ask("POST", `${PODS}?dryRun=All`, body, { headers });
-    assert.ok(response.body.kind === "bytes");
-    const decoded = decode(response.body.bytes);
-    assert.ok(decoded.kind === "ok");
-    assert.equal(decoded.value.spec.terminationGracePeriodSeconds, MAX);
-  }
+  const headers = { "content-type": PROTOBUF, accept: PROTOBUF };
+  const body = encodeObject(pods.typeName, pod);
+  const { response } = await api.ask("POST", `${PODS}?dryRun=All`, body, { headers });
+  assert.ok(response.body.kind === "bytes");
+  const decoded = decodeObject(response.body.bytes);
+  assert.ok(decoded.kind === "ok");
+  assert.equal(decoded.value.spec.terminationGracePeriodSeconds, MAX);
 });
 
 apiTest("large integers: schemas, rules and columns use the exact value", async (api) => {

@@ -5,7 +5,6 @@ import { apiTest, type RealApi } from "../../../tests/fakes/api_server.ts";
 import { startWebhookServer } from "../../../tests/fakes/webhook_server.ts";
 import { until } from "../../../tests/until.ts";
 import { foldDeepParts, MAX_NESTING, MAX_STORED_NESTING } from "../../api/nesting.ts";
-import { encodeCbor } from "../../api/schema/cbor.ts";
 import { encodeObject } from "../../api/schema/protobuf_encode.ts";
 import { encodeUtf8 } from "../../api/text/utf8.ts";
 
@@ -25,7 +24,6 @@ const PROTOBUF = "application/vnd.kubernetes.protobuf";
 const FORMATS = [
   "application/json",
   "application/yaml",
-  "application/cbor",
   `${PROTOBUF},application/json`,
   "application/json;as=Table;v=v1;g=meta.k8s.io",
 ];
@@ -118,7 +116,6 @@ apiTest("nesting: a deeper body is rejected with 400 in every format", async (ap
   }
   const object = JSON.parse(objectOf(KINDS[0], { name: "deep" }, 900));
   const bodies = {
-    "application/cbor": encodeCbor(object),
     [PROTOBUF]: encodeObject("io.k8s.api.apps.v1.ControllerRevision", object),
     "application/yaml": `metadata: {name: deep}\nrevision: 1\ndata:\n  x: &x ${nested(300)}\n` +
       `  y: ${nested(300).replace("1", " *x ")}\n`,

@@ -21,7 +21,7 @@ import {
 import { checkTrips } from "../../support/round_trips.ts";
 import { systemTest } from "../../system/tools.ts";
 
-systemTest("round trip: upstream's golden objects survive JSON, YAML, CBOR and protobuf", [
+systemTest("round trip: upstream's golden objects survive JSON, YAML and protobuf", [
   "go-src",
 ], () => {
   for (const row of withGoldens(resources)) {

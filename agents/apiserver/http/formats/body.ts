@@ -1,11 +1,10 @@
-/** Reads request bodies: JSON, YAML, CBOR, Kubernetes protobuf; patches; delete options. */
+/** Reads request bodies: JSON, YAML, Kubernetes protobuf; patches; delete options. */
 import { isAscii } from "node:buffer";
 import type { DeleteOptions, PatchType, WriteOptions } from "../../../api/call.ts";
 import type { KubeObject } from "../../../api/meta.ts";
 import type { Resource } from "../../../api/resource.ts";
 import { unknownMembers } from "../../../api/patch/json_patch.ts";
 import { isDeeperThan, MAX_NESTING, TOO_DEEP } from "../../../api/nesting.ts";
-import { decodeCbor, isSelfDescribed } from "../../../api/schema/cbor.ts";
 import { REQUEST_PARTS } from "../../../api/request_parts.ts";
 import { decodeObject, type DecodeOptions, hasMagic, PLAIN } from "../../../api/schema/protobuf.ts";
 import { planOf } from "../../../api/schema/protobuf_plan.ts";
@@ -29,11 +28,8 @@ import { tooManyValues } from "../../../api/value_count.ts";
 
 const OBJECT_TYPES = Object.values(MEDIA_TYPES);
 
-/** Apply is one type of patch, in two media types. */
 const APPLY_YAML = "application/apply-patch+yaml";
-const APPLY_CBOR = "application/apply-patch+cbor";
 const BAD_JSON = "couldn't get version/kind; json parse error";
-const PATCH_MEDIA_TYPES = [...PATCH_TYPES, APPLY_CBOR];
 
 const DELETE_OPTIONS = {
   kind: "DeleteOptions",
@@ -90,11 +86,7 @@ export function decodeBody(parts: BodyParts): DecodedBody {
     refuseManyValues(parts, decoded.value);
     return { object: decoded.value as KubeObject, warnings: [] };
   }
-  const isCbor = type === MEDIA_TYPES.cbor || (type === "" && isSelfDescribed(bytes));
-  const { value, duplicates } = isCbor ? { value: readCbor(bytes), duplicates: none } : parse(
-    type,
-    parts,
-  );
+  const { value, duplicates } = parse(type, parts);
   if (typeof value !== "object" || value === null || Array.isArray(value)) {
     throw badRequest(
       "couldn't get version/kind; json parse error: json: cannot unmarshal " +
@@ -163,24 +155,10 @@ interface ParsedText {
   readonly duplicates: Duplicates;
 }
 
-const none: Duplicates = () => [];
-
 function parse(type: string, { bytes, yaml }: Pick<BodyParts, "bytes" | "yaml">): ParsedText {
   if (type === "" || type === MEDIA_TYPES.json) return readJson(readText(bytes), BAD_JSON);
   if (type === MEDIA_TYPES.yaml) return readYaml(bytes, "error converting YAML to JSON", yaml);
   throw unsupportedMediaType(OBJECT_TYPES);
-}
-
-function readCbor(bytes: Uint8Array): unknown {
-  const decoded = decodeCbor(bytes);
-  if (decoded.kind === "malformed") throw badRequest(decoded.message);
-  return shallow(decoded.value);
-}
-
-/** Errors: throws ApiError 400. */
-function shallow(value: unknown): unknown {
-  if (isDeeperThan(value, MAX_NESTING)) throw badRequest(TOO_DEEP);
-  return value;
 }
 
 /** @param problem beginning of the error message */
@@ -205,7 +183,8 @@ function readYaml(
     if (error instanceof ApiError) throw error;
     throw badRequest(`${problem}: ${(error as Error).message}`);
   }
-  return { value: shallow(parsed.value), duplicates: () => parsed.duplicates };
+  if (isDeeperThan(parsed.value, MAX_NESTING)) throw badRequest(TOO_DEEP);
+  return { value: parsed.value, duplicates: () => parsed.duplicates };
 }
 
 /** Errors: throws SyntaxError. */
@@ -234,10 +213,7 @@ export function decodePatch(
 ): DecodedPatch {
   refuseLargeBody(bytes);
   const type = mediaType(contentType);
-  if (type === APPLY_CBOR) {
-    return { patchType: APPLY_YAML, patch: readCbor(bytes), problems: [] };
-  }
-  if (!PATCH_TYPES.includes(type)) throw unsupportedMediaType(PATCH_MEDIA_TYPES);
+  if (!PATCH_TYPES.includes(type)) throw unsupportedMediaType(PATCH_TYPES);
   const { value: patch, duplicates } = type === APPLY_YAML
     ? readYaml(bytes, "error encoding patch", yaml)
     : readJson(readText(bytes), "invalid JSON patch");

@@ -5,7 +5,6 @@
 import assert from "node:assert/strict";
 import { podNamed, withApi } from "../../../../tests/fakes/api_server.ts";
 import type { TestResponse } from "../../../../tests/fakes/api_server.ts";
-import { decodeCbor, encodeCbor } from "../../../api/schema/cbor.ts";
 import { decodeEnvelope, decodeMessage, decodeObject } from "../../../api/schema/protobuf.ts";
 import { encodeObject } from "../../../api/schema/protobuf_encode.ts";
 import { parseYaml } from "../../../api/text/yaml.ts";
@@ -25,38 +24,27 @@ function bytesOf(response: TestResponse): Uint8Array {
 }
 
 // deno-lint-ignore no-explicit-any
-function cborOf(bytes: Uint8Array): any {
-  const decoded = decodeCbor(bytes);
-  assert.ok(decoded.kind === "ok", JSON.stringify(decoded));
-  return decoded.value;
-}
-
-// deno-lint-ignore no-explicit-any
 function protobufOf(bytes: Uint8Array): any {
   const decoded = decodeObject(bytes);
   assert.ok(decoded.kind === "ok", JSON.stringify(decoded));
   return decoded.value;
 }
 
-Deno.test("formats: an object is the same in JSON, YAML, CBOR and protobuf", () =>
+Deno.test("formats: an object is the same in JSON, YAML and protobuf", () =>
   withApi(async (api) => {
     assert.equal((await api.ask("POST", PODS, podNamed("a", { app: "web" }))).status, 201);
     const { json } = await api.ask("GET", `${PODS}/a`);
     const yaml = await api.ask("GET", `${PODS}/a`, undefined, accept(MEDIA_TYPES.yaml));
     assert.deepEqual(parseYaml(yaml.text).value, json);
-    for (const [format, read] of [["cbor", cborOf], ["protobuf", protobufOf]] as const) {
-      const response = await api.ask("GET", `${PODS}/a`, undefined, accept(MEDIA_TYPES[format]));
-      assert.equal(response.response.contentType, MEDIA_TYPES[format]);
-      assert.deepEqual(read(bytesOf(response)), json, format);
-    }
+    const response = await api.ask("GET", `${PODS}/a`, undefined, accept(MEDIA_TYPES.protobuf));
+    assert.equal(response.response.contentType, MEDIA_TYPES.protobuf);
+    assert.deepEqual(protobufOf(bytesOf(response)), json);
   }));
 
 Deno.test("formats: a list has all items and its resourceVersion", () =>
   withApi(async (api) => {
     for (const name of ["a", "b", "c"]) await api.ask("POST", PODS, podNamed(name));
     const { json } = await api.ask("GET", PODS);
-    const cbor = await api.ask("GET", PODS, undefined, accept(MEDIA_TYPES.cbor));
-    assert.deepEqual(cborOf(bytesOf(cbor)), json);
     const response = await api.ask("GET", PODS, undefined, accept(MEDIA_TYPES.protobuf));
     const envelope = decodeEnvelope(bytesOf(response));
     assert.ok(envelope.kind === "ok");
@@ -84,7 +72,7 @@ Deno.test("formats: PartialObjectMetadata in protobuf, as Go's metadata client r
     assert.equal(list.value.items[0].metadata.name, "a");
   }));
 
-Deno.test("formats: bodies in CBOR and protobuf create the same object as JSON", () =>
+Deno.test("formats: a body in protobuf creates the same object as JSON", () =>
   withApi(async (api) => {
     const secret = (name: string) => ({
       apiVersion: "v1",
@@ -96,7 +84,6 @@ Deno.test("formats: bodies in CBOR and protobuf create the same object as JSON",
     const typeName = "io.k8s.api.core.v1.Secret";
     const bodies = [
       ["json", new TextEncoder().encode(JSON.stringify(secret("json")))],
-      ["cbor", encodeCbor(secret("cbor"))],
       ["protobuf", encodeObject(typeName, secret("protobuf"))],
     ] as const;
     for (const [format, body] of bodies) {
@@ -105,26 +92,13 @@ Deno.test("formats: bodies in CBOR and protobuf create the same object as JSON",
       assert.equal(response.status, 201, response.text);
       assert.deepEqual(response.json.data, { token: "AQID" });
     }
-    const headers = { "content-type": "application/apply-patch+cbor" };
-    const applied = await api.ask(
-      "PATCH",
-      `${SECRETS}/cbor?fieldManager=test&force=true`,
-      encodeCbor({ ...secret("cbor"), data: { token: "BAUG" } }),
-      { headers },
-    );
-    assert.equal(applied.status, 200, applied.text);
-    assert.deepEqual(applied.json.data, { token: "BAUG" });
-    assert.equal(applied.json.metadata.managedFields[0].manager, "test");
   }));
 
-Deno.test("formats: a watch is a CBOR sequence, or length-prefixed protobuf messages", () =>
+Deno.test("formats: a watch is length-prefixed protobuf messages", () =>
   withApi(async (api) => {
     await api.ask("POST", PODS, podNamed("a"));
     const { json } = await api.ask("GET", `${PODS}/a`);
     const url = `${PODS}?watch=1&resourceVersion=0`;
-    const cbor = await api.ask("GET", url, undefined, accept(MEDIA_TYPES.cbor));
-    assert.equal(cbor.response.contentType, "application/cbor-seq");
-    assert.deepEqual(cborOf(await firstChunk(cbor)), { type: "ADDED", object: json });
     const protobuf = await api.ask("GET", url, undefined, accept(MEDIA_TYPES.protobuf));
     assert.equal(protobuf.response.contentType, `${MEDIA_TYPES.protobuf};stream=watch`);
     const frame = await firstChunk(protobuf);
@@ -170,8 +144,6 @@ Deno.test("formats: a Status has the format of the requested response", () =>
     const missing = `${PODS}/none`;
     const { json } = await api.ask("GET", missing);
     assert.equal(json.reason, "NotFound");
-    const cbor = await api.ask("GET", missing, undefined, accept(MEDIA_TYPES.cbor));
-    assert.deepEqual([cbor.status, cborOf(bytesOf(cbor))], [404, json]);
     const protobuf = await api.ask("GET", missing, undefined, accept(MEDIA_TYPES.protobuf));
     assert.equal(protobuf.response.contentType, MEDIA_TYPES.protobuf);
     assert.equal(protobufOf(bytesOf(protobuf)).reason, "NotFound");
@@ -184,7 +156,7 @@ Deno.test("formats: an unsupported one returns 406 with the supported ones", () 
     assert.equal(
       xml.json.message,
       "only the following media types are accepted: application/json, application/yaml, " +
-        "application/vnd.kubernetes.protobuf, application/cbor",
+        "application/vnd.kubernetes.protobuf",
     );
     const yamlWatch = await api.ask("GET", `${PODS}?watch=1`, undefined, accept(MEDIA_TYPES.yaml));
     assert.equal(yamlWatch.status, 406);
@@ -195,7 +167,7 @@ Deno.test("formats: the first supported clause of Accept applies", () => {
   const cases = [
     [`${MEDIA_TYPES.protobuf};${table}, application/json;${table}`, "json", "table"],
     [`${MEDIA_TYPES.protobuf},application/json`, "protobuf", "object"],
-    ["application/xml, application/cbor", "cbor", "object"],
+    ["application/cbor, application/json;q=0.9", "json", "object"],
     ["application/json;q=0.5, application/yaml", "yaml", "object"],
     ["*/*", "json", "object"],
   ] as const;
@@ -210,30 +182,6 @@ Deno.test("formats: the first supported clause of Accept applies", () => {
   const both = `${MEDIA_TYPES.protobuf}, application/json`;
   assert.equal(negotiate(both, OFFERS.untyped).format, "json");
 });
-
-Deno.test("formats: the error for invalid CBOR gives the reason", () =>
-  withApi(async (api) => {
-    const headers = { "content-type": MEDIA_TYPES.cbor };
-    const cases = [
-      [Uint8Array.fromHex("a161"), /^cbor: unexpected EOF/],
-      [Uint8Array.fromHex("a2616b6161616b6162"), /duplicate map key "k"/],
-      [Uint8Array.fromHex("81".repeat(1500)), /exceeded max nested level/],
-      [encodeCbor([1]), /cannot unmarshal array/],
-      [encodeCbor({ kind: "Pod", apiVersion: "v1", spec: 1 }), /cannot unmarshal number/],
-    ] as const;
-    for (const [body, message] of cases) {
-      const response = await api.ask("POST", PODS, body, { headers });
-      assert.equal(response.status, 400, response.text);
-      assert.match(response.json.message, message);
-    }
-    const strict = await api.ask(
-      "POST",
-      `${PODS}?fieldValidation=Strict`,
-      encodeCbor({ ...podNamed("x"), extra: 1 }),
-      { headers },
-    );
-    assert.match(strict.json.message, /strict decoding error: unknown field "extra"/);
-  }));
 
 Deno.test("discovery is served in each format, the version only in JSON", () =>
   withApi(async (api) => {

@@ -6,7 +6,6 @@ import assert from "node:assert/strict";
 import { cpuUsage } from "node:process";
 import fc from "fast-check";
 import { type RealApi, type TestResponse, withApi } from "../../../../tests/fakes/api_server.ts";
-import { encodeCbor } from "../../../api/schema/cbor.ts";
 import { encodeObject } from "../../../api/schema/protobuf_encode.ts";
 import { scaled } from "../../../../tests/scale.ts";
 
@@ -69,7 +68,6 @@ const copies = Array.from({ length: 26 }, (_, i) => ({
   from: "/data",
   path: `/data/b${i}`,
 }));
-const cbor = (...bytes: number[]) => new Uint8Array([0xd9, 0xd9, 0xf7, ...bytes]);
 
 const BOMBS: readonly (readonly [string, string, string, string | Uint8Array, number])[] = [
   ["deep arrays", "POST", "application/json", HEAD + nested("[", "]", 500_000) + "}", 400],
@@ -81,10 +79,6 @@ const BOMBS: readonly (readonly [string, string, string, string | Uint8Array, nu
   ["an alias of itself", "POST", "application/yaml", `${YAML_HEAD}data: &a {b: *a}`, 400],
   ["YAML of many keys", "POST", "application/yaml", `${YAML_HEAD}data:\n${manyKeys(170_000)}`, 413],
   ["two documents", "POST", "application/yaml", `${YAML_HEAD}---\n${YAML_HEAD}`, 400],
-  ["deep CBOR", "POST", "application/cbor", cbor(...Array(100_000).fill(0x81), 0), 400],
-  ["CBOR of 2^32 items", "POST", "application/cbor", cbor(0x9b, 0, 0, 0, 1, 0, 0, 0, 0), 400],
-  ["CBOR of 2^32 bytes", "POST", "application/cbor", cbor(0x5b, 0, 0, 0, 1, 0, 0, 0, 0), 400],
-  ["endless CBOR", "POST", "application/cbor", cbor(0x9f, ...Array(1000).fill(0x9f)), 400],
   ["endless varint", "POST", PROTOBUF, bytesOf("k8s\0", Array(1000).fill(0xff)), 400],
   ["a message longer than its body", "POST", PROTOBUF, bytesOf("k8s\0", [0x12, 0xff, 0x7f]), 400],
   ["a body too long", "POST", "application/json", "x".repeat(3 * 1024 * 1024 + 1), 413],
@@ -163,7 +157,6 @@ function seeds(): readonly (readonly [method: string, url: string, type: string,
   return [
     ["POST", pods, "application/json", json],
     ["POST", pods, "application/yaml", text(yaml)],
-    ["POST", pods, "application/cbor", encodeCbor(SAMPLE)],
     ["POST", pods, PROTOBUF, protobuf],
     ["PATCH", map, JSON_PATCH, text(JSON.stringify(operations))],
     ["PATCH", map, MERGE, text('{"data":{"a":null,"z":"1"},"metadata":{"labels":{"a":"b"}}}')],

@@ -1,8 +1,7 @@
 /**
- * Encodes lists in pieces, in every text format and in CBOR: the part before the items, each item,
+ * Encodes lists in pieces, in every text format: the part before the items, each item,
  * the part after them. Encodes an item only when its piece is read.
  */
-import { encodeCborItem, encodeCborListHead } from "../../../api/schema/cbor.ts";
 import { encodeUtf8 } from "../../../api/text/utf8.ts";
 import defer * as yaml from "../../../api/text/yaml.ts";
 import { prettyJsonOf, yamlItemOf } from "./indented.ts";
@@ -77,13 +76,6 @@ function frameOf({ format, isPretty, members, field }: ListLayout, length: numbe
         head: encodeUtf8(`${yaml.formatYaml(members)}${field}:${length === 0 ? " []" : ""}\n`),
         comma: NOTHING,
         encode: (item) => encodeUtf8(`  ${indent(yamlItemOf(item), "  ")}`),
-        tail: NOTHING,
-      };
-    case "cbor":
-      return {
-        head: encodeCborListHead(members, { name: field, length }),
-        comma: NOTHING,
-        encode: encodeCborItem,
         tail: NOTHING,
       };
   }

@@ -4,7 +4,6 @@
 import assert from "node:assert/strict";
 import fc, { ANY_CHARACTER } from "fast-check";
 import { podNamed, type RealApi, withApi } from "../../../../tests/fakes/api_server.ts";
-import { encodeCbor } from "../../../api/schema/cbor.ts";
 import { joinBytes } from "../../../../store/base/join_bytes.ts";
 import { slabsOf } from "../../requests/slabs.ts";
 import { formatYaml } from "../../../api/text/yaml.ts";
@@ -18,7 +17,6 @@ const LAYOUTS: readonly [Pick<ListLayout, "format" | "isPretty">, (list: unknown
     [{ format: "json", isPretty: false }, (list) => encode(`${JSON.stringify(list)}\n`)],
     [{ format: "json", isPretty: true }, (list) => encode(`${JSON.stringify(list, null, 2)}\n`)],
     [{ format: "yaml", isPretty: false }, (list) => encode(formatYaml(list))],
-    [{ format: "cbor", isPretty: false }, (list) => encodeCbor(list)],
   ];
 
 const encode = (text: string) => new TextEncoder().encode(text);
@@ -84,7 +82,7 @@ Deno.test("lists in chunks: every format yields the thread every few kilobytes",
       ";as=PartialObjectMetadataList;g=meta.k8s.io;v=v1",
     ];
     for (const shape of shapes) {
-      for (const type of ["json", "yaml", "cbor"]) {
+      for (const type of ["json", "yaml"]) {
         for (const query of type === "json" ? ["?pretty=true", ""] : [""]) {
           const isStored = shape === "" && type === "json" && query === "";
           const [turns, bytes] = await turnsOf(api, `application/${type}${shape}`, query);

@@ -7,7 +7,7 @@ import { notAcceptable } from "../../../api/status.ts";
 import { isGoTrue } from "../../../api/text/query_flag.ts";
 import type { ApiRequest } from "../../requests/message.ts";
 
-export type Format = "json" | "yaml" | "protobuf" | "cbor";
+export type Format = "json" | "yaml" | "protobuf";
 export type Shape = "object" | "table" | "partial" | "partialList";
 
 export interface Representation {
@@ -21,7 +21,6 @@ export const MEDIA_TYPES: Readonly<Record<Format, string>> = {
   json: "application/json",
   yaml: "application/yaml",
   protobuf: "application/vnd.kubernetes.protobuf",
-  cbor: "application/cbor",
 };
 
 /** Content types of watch responses. */
@@ -29,7 +28,6 @@ export const STREAM_TYPES: Readonly<Record<Format, string>> = {
   json: "application/json",
   yaml: "",
   protobuf: "application/vnd.kubernetes.protobuf;stream=watch",
-  cbor: "application/cbor-seq",
 };
 
 /** Values of the parameter `as`. */
@@ -66,14 +64,14 @@ class Offer {
 
 /** Custom resources have no protobuf messages; YAML has no stream of items. */
 export const OFFERS = {
-  typed: new Offer(["json", "yaml", "protobuf", "cbor"]),
-  untyped: new Offer(["json", "yaml", "cbor"]),
+  typed: new Offer(["json", "yaml", "protobuf"]),
+  untyped: new Offer(["json", "yaml"]),
   /** Resources that can't be listed have no columns, such as SubjectAccessReview. */
-  unlisted: new Offer(["json", "yaml", "protobuf", "cbor"], ["partial", "partialList"]),
+  unlisted: new Offer(["json", "yaml", "protobuf"], ["partial", "partialList"]),
   /** Documents of discovery have no metadata. */
-  document: new Offer(["json", "yaml", "protobuf", "cbor"], []),
-  typedStream: new Offer(["json", "protobuf", "cbor"]),
-  untypedStream: new Offer(["json", "cbor"]),
+  document: new Offer(["json", "yaml", "protobuf"], []),
+  typedStream: new Offer(["json", "protobuf"]),
+  untypedStream: new Offer(["json"]),
 } as const;
 
 /** Errors: throws ApiError 406 if no accepted format is supported. */
@@ -141,9 +139,6 @@ function formatOf(type: string): Format | null {
       return "yaml";
     case "application/vnd.kubernetes.protobuf":
       return "protobuf";
-    case "application/cbor":
-    case "application/cbor-seq":
-      return "cbor";
     default:
       return null;
   }
