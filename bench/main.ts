@@ -10,7 +10,6 @@ import { printTable } from "./harness/result.ts";
 
 interface Bench extends Choice {
   readonly file: string;
-  readonly aliases?: readonly string[];
   /** True if it has its own `--against`, which runs both trees at the same time. */
   readonly comparesItself?: boolean;
 }
@@ -28,11 +27,6 @@ const BENCHES: readonly Bench[] = [
     name: "balsa server: idle CPU and memory, restart with 140,000 pods; a node that joins",
   },
   {
-    id: "workloads",
-    file: "cluster/workloads.ts",
-    name: "10,000 replicas, a Job of 10,000 pods, a namespace of 50,000 objects, and rest",
-  },
-  {
     id: "deployments",
     file: "cluster/deployments.ts",
     name: "start and rollout of Deployments with Services, beside the whole of Kubernetes",
@@ -45,7 +39,7 @@ const BENCHES: readonly Bench[] = [
   {
     id: "store",
     file: "store/tiny_values.ts",
-    name: "the store with tiny values, without TLS: puts, reads, watches, leases, memory, start-up",
+    name: "the store beside etcd, with one client that puts tiny values without TLS",
   },
   {
     id: "store_kubernetes",
@@ -63,21 +57,10 @@ const BENCHES: readonly Bench[] = [
     name: "the API server beside kube-apiserver, with client-go's requests and pods that differ",
   },
   {
-    id: "apiserver",
-    file: "apiserver/tiny_objects/main.ts",
-    name: "the API server with equal tiny JSON objects: creates, gets, lists, watches, leases",
-  },
-  {
     id: "writes",
     file: "apiserver/writes.ts",
     name: "CPU time of a pod's life and of other writes, beside a commit and kube-apiserver",
-    aliases: ["cores", "threads"],
     comparesItself: true,
-  },
-  {
-    id: "kubelet",
-    file: "node/kubelet.ts",
-    name: "the kubelet compared with the container runtime alone: pod starts, idle CPU and memory",
   },
   {
     id: "kubelets",
@@ -103,11 +86,6 @@ const BENCHES: readonly Bench[] = [
     id: "charts",
     file: "scheduler/charts.ts",
     name: "the scheduler beside kube-scheduler: 200 charts on mixed nodes that are 70 % full",
-  },
-  {
-    id: "scheduler",
-    file: "scheduler_perf/main.ts",
-    name: "kube-scheduler's workloads end to end: pods bound a second",
   },
   {
     id: "schedulers",
@@ -190,7 +168,7 @@ async function main([name, ...flags]: readonly string[]): Promise<number> {
   if (name === undefined || name.startsWith("-")) {
     return await runBench({ file: "publish/main.ts" }, Deno.args);
   }
-  const bench = BENCHES.find(({ aliases, id }) => id === name || aliases?.includes(name));
+  const bench = BENCHES.find(({ id }) => id === name);
   if (bench === undefined) {
     const close = closest(name, BENCHES.map(({ id }) => id));
     const hint = close === null ? "--list names every bench" : `did you mean ${close}?`;

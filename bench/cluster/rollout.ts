@@ -45,7 +45,7 @@ export function untilReady(client: Client, rollout: Rollout): Promise<void> {
 }
 
 /** Errors: rejects if the watch ends before the condition holds. */
-export async function untilObject(
+async function untilObject(
   client: Client,
   { name, namespace, resource }: Omit<Rollout, "pods">,
   holds: (object: KubeObject) => boolean,

@@ -6,7 +6,7 @@
  */
 import type { Page } from "puppeteer-core";
 import { deployments } from "../../agents/api/resources.ts";
-import { choice, file, integer, optional } from "../../store/base/flags/flag_types.ts";
+import { choice, integer, optional } from "../../store/base/flags/flag_types.ts";
 import { freePort } from "../../tests/free_port.ts";
 import { shows, visit, withBrowser } from "../../tests/system/browser.ts";
 import {
@@ -19,7 +19,6 @@ import { linkOf } from "../../tests/system/web_ui_helpers.ts";
 import { JSON_FLAG, readFlags } from "../harness/flags.ts";
 import { cpuShare, residentBytes } from "../harness/process_usage.ts";
 import { rollOut } from "./rollout.ts";
-import { serveHeadlamp } from "./web_ui_headlamp.ts";
 import { type DataItem, reportResult, summarize } from "../harness/result.ts";
 import { hollowNodes } from "../harness/hollow_nodes.ts";
 
@@ -160,18 +159,6 @@ async function measureLoad(page: Page, url: string, rows: string, add: Add): Pro
   add("page load until the first rows", "ms", samples);
 }
 
-/** Headlamp reads the first 1,000 pods, so its filter and sort are not comparable. */
-async function measureHeadlamp(directory: string, cluster: TestCluster, add: Add): Promise<void> {
-  using headlamp = await serveHeadlamp(directory, cluster.kubeconfig);
-  const own: Add = (name, unit, samples) => add(`Headlamp, 1,000 rows: ${name}`, unit, samples);
-  await withBrowser(async (page) => {
-    await measureLoad(page, headlamp.url, "tbody", own);
-    const [heap, process] = await memoryOf(page);
-    own("memory of the tab", "MB", [process]);
-    own("JavaScript heap of the tab", "MB", [heap]);
-  });
-}
-
 /** A small cluster, in which the traces of pages would show. */
 async function measureIdleServer(cluster: TestCluster, add: Add): Promise<void> {
   const idle = async (when: string) => {
@@ -208,7 +195,6 @@ if (import.meta.main) {
   const values = readFlags("ui", {
     "nodes": [integer(1), "5000", "number of hollow nodes"],
     "pods": [integer(2 * REPLICAS), "100000", "number of pods"],
-    "headlamp": [file, "", "directory of a built front end of Headlamp, to measure it, too"],
     "only": [optional(choice(["pods", "idle"])), "", "measure one part"],
     "json": JSON_FLAG,
   });
@@ -224,7 +210,6 @@ if (import.meta.main) {
       await measureList(page, values.pods, add);
       await measureLoad(page, link.replace(/#.*/, "#/list/pods"), ROWS, add);
     });
-    if (values.headlamp !== null) await measureHeadlamp(values.headlamp, cluster, add);
   };
   if (values.only !== "idle") await onCluster(values.nodes, measurePods);
   if (values.only !== "pods") await onCluster(3, (cluster) => measureIdleServer(cluster, add));

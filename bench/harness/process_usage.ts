@@ -1,11 +1,7 @@
 /** CPU time and memory of a running process. */
 import { cpuSeconds } from "../../agents/machine/process_usage.ts";
 
-export {
-  cpuSeconds,
-  mainThreadSeconds,
-  residentBytes,
-} from "../../agents/machine/process_usage.ts";
+export { cpuSeconds, residentBytes } from "../../agents/machine/process_usage.ts";
 
 /** Share of one core used over a while, 0..1 and above. */
 export async function cpuShare(pid: number, seconds: number): Promise<number> {

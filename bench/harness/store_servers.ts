@@ -7,7 +7,6 @@ import { join } from "node:path";
 import { freePort } from "../../tests/free_port.ts";
 import type { CertificateFiles } from "../../tests/system/store/certificates.ts";
 import { type DelayRelay, startDelayRelay } from "./delay_relay.ts";
-import { type ThreadUse, ThreadWatch } from "./store_metrics.ts";
 
 const READY_MILLIS = 120_000;
 const ROOT = join(import.meta.dirname!, "../..");
@@ -71,8 +70,6 @@ export class Servers {
   readonly #places: readonly Place[];
   readonly #flags: readonly string[];
   #processes: Deno.ChildProcess[] = [];
-  #watches: ThreadWatch[] = [];
-  #threadUse: ThreadUse[] = [];
 
   private constructor(
     side: Side,
@@ -174,22 +171,11 @@ export class Servers {
       await this.stop();
       throw error;
     }
-    const elapsed = performance.now() - started;
-    if (this.#side.name === "Balsa") {
-      const watches = this.members.map(({ port, pid }) => ThreadWatch.start(port, pid));
-      this.#watches = await Promise.all(watches);
-    }
-    return elapsed;
-  }
-
-  /** The activity of each Balsa thread between a start and the following stop; empty for etcd. */
-  get threadUse(): readonly ThreadUse[] {
-    return this.#threadUse;
+    return performance.now() - started;
   }
 
   /** Ends every process, by default as a user would; data stays. */
   async halt(signal: Deno.Signal = "SIGTERM"): Promise<void> {
-    for (const watch of this.#watches.splice(0)) this.#threadUse.push(await watch.end());
     const running = this.#processes.splice(0);
     for (const process of running) process.kill(signal);
     for (const process of running) await process.status;

@@ -56,9 +56,9 @@ export const PUBLISHED: readonly Published[] = [
   {
     id: "store",
     subject: "store, tiny values",
-    flags: "--only put1",
+    flags: "",
     full: "--samples 3",
-    quick: "--quick",
+    quick: "--samples 1",
     minutes: 0.5,
   },
   {
@@ -68,14 +68,6 @@ export const PUBLISHED: readonly Published[] = [
     full: "--samples 3 --requests 6000 --half-load 300",
     quick: "--quick",
     minutes: 13,
-  },
-  {
-    id: "apiserver",
-    subject: "API server, tiny objects",
-    flags: "--only create-nodes",
-    full: "--samples 3",
-    quick: "--quick --samples 1",
-    minutes: 4,
   },
   {
     id: "charts",

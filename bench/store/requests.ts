@@ -1,17 +1,10 @@
-/**
- * The requests of the store's bench as protobuf, and h2load that repeats one of them. Only
- * successful HTTP responses count; `checkCall` verifies the gRPC status once.
- */
-import { ProtoWriter } from "../../store/base/protobuf.ts";
-import { encodePut, encodeRange, encodeTxn } from "../../store/mvcc/request_codec.ts";
+/** The calls of the store's benches, and h2load that repeats a put. */
 import { frameMessage } from "../../store/base/grpc/framing.ts";
-import { GrpcChannel } from "../../store/base/grpc/client.ts";
+import { ProtoWriter } from "../../store/base/protobuf.ts";
+import { encodePut } from "../../store/mvcc/request_codec.ts";
 import { requireTool } from "../../tests/system/tools.ts";
-import { RawClient } from "./raw_client.ts";
 
-export const VALUE_BYTES = 256;
-/** Their messages fit into the first window of a connection. */
-const CALLS_UNDER_WAY = 128;
+const VALUE_BYTES = 256;
 
 export const PATHS = {
   put: "/etcdserverpb.KV/Put",
@@ -23,175 +16,32 @@ export const PATHS = {
   leaseKeepAlive: "/etcdserverpb.Lease/LeaseKeepAlive",
 } as const;
 
-const encoder = new TextEncoder();
-
-/** @returns the key of a number, 17 bytes, in the order of numbers */
-export function keyOf(number: number): Uint8Array {
-  return encoder.encode(`/bench/${String(number).padStart(10, "0")}`);
-}
-
-/** @returns a value that does not compress to nothing; the same for the same number */
-export function valueOf(number: number): Uint8Array {
-  const value = new Uint8Array(VALUE_BYTES);
-  let state = (number + 1) * 2654435761 >>> 0;
-  for (let i = 0; i < VALUE_BYTES; i++) {
-    state = (Math.imul(state, 1664525) + 1013904223) >>> 0;
-    value[i] = state >>> 24;
-  }
-  return value;
-}
-
-function encoded(encode: (writer: ProtoWriter) => void): Uint8Array {
-  const writer = new ProtoWriter(512);
-  encode(writer);
-  return writer.finish();
-}
-
-export function putMessage(number: number): Uint8Array {
-  return encoded((writer) =>
-    encodePut(writer, { kind: "put", key: keyOf(number), value: valueOf(number) })
-  );
-}
-
-export function rangeMessage(number: number, options: { serializable: boolean }): Uint8Array {
-  return encoded((writer) =>
-    encodeRange(writer, { kind: "range", key: keyOf(number), ...options })
-  );
-}
-
-/** Every key from `first` to before `end`. */
-export function listMessage(first: number, end: number): Uint8Array {
-  return encoded((writer) =>
-    encodeRange(writer, { kind: "range", key: keyOf(first), rangeEnd: keyOf(end) })
-  );
-}
-
 /**
- * Like a Kubernetes update: compare the key's revision, then put, or else get. h2load repeats one
- * message, so the comparison is one that always succeeds.
+ * Puts one value after the other.
+ * Errors: throws if a call failed.
  */
-export function updateMessage(number: number): Uint8Array {
-  const key = keyOf(number);
-  return encoded((writer) =>
-    encodeTxn(writer, {
-      kind: "txn",
-      compare: [{ key, target: "mod", result: "greater", value: 0 }],
-      success: [{ kind: "put", key, value: valueOf(number) }],
-      failure: [{ kind: "range", key }],
-    })
-  );
-}
-
-export interface Load {
-  readonly port: number;
-  readonly path: string;
-  readonly message: Uint8Array;
-  readonly connections: number;
-  readonly streams: number;
-  readonly seconds: number;
-}
-
-export interface LoadResult {
-  readonly perSecond: number;
-  readonly done: number;
-}
-
-/**
- * Repeats one message for some seconds.
- * Errors: throws if any call failed.
- */
-export async function runLoad(load: Load): Promise<LoadResult> {
-  return parseLoad(await runH2load(load));
-}
-
-/** As `runLoad`, without a result: a server that has just started may not respond in time. */
-export async function warmUp(load: Load): Promise<void> {
-  await runH2load(load);
-}
-
-async function runH2load(load: Load): Promise<string> {
-  const body = await Deno.makeTempFile({ prefix: "balsa-bench-" });
-  try {
-    await Deno.writeFile(body, frameMessage(load.message));
-    const { stdout } = await new Deno.Command(requireTool("h2load"), {
-      args: [
-        ...["-t", "1", "-c", String(load.connections), "-m", String(load.streams)],
-        ...["-D", `${Math.round(load.seconds * 1000)}ms`, "-d", body],
-        ...["-H", "content-type: application/grpc", "-H", "te: trailers"],
-        `http://127.0.0.1:${load.port}${load.path}`,
-      ],
-    }).output();
-    return new TextDecoder().decode(stdout);
-  } finally {
-    await Deno.remove(body);
-  }
-}
-
-function parseLoad(text: string): LoadResult {
+export async function repeatPut(
+  port: number,
+  millis: number,
+): Promise<{ readonly perSecond: number; readonly done: number }> {
+  const writer = new ProtoWriter();
+  const value = crypto.getRandomValues(new Uint8Array(VALUE_BYTES));
+  encodePut(writer, { kind: "put", key: new TextEncoder().encode("/bench/0000000000"), value });
+  await using stack = new AsyncDisposableStack();
+  const body = stack.adopt(await Deno.makeTempFile({ prefix: "balsa-bench-" }), Deno.remove);
+  await Deno.writeFile(body, frameMessage(writer.finish()));
+  const { stdout } = await new Deno.Command(requireTool("h2load"), {
+    args: [
+      ...["-t", "1", "-c", "1", "-m", "1", "-D", `${millis}ms`, "-d", body],
+      ...["-H", "content-type: application/grpc", "-H", "te: trailers"],
+      `http://127.0.0.1:${port}${PATHS.put}`,
+    ],
+  }).output();
+  const text = new TextDecoder().decode(stdout);
   const perSecond = Number(/^finished in .*?, ([\d.]+) req\/s/m.exec(text)?.[1]);
-  const counts = /^requests: .*?(\d+) done, (\d+) succeeded, (\d+) failed/m.exec(text);
-  const done = Number(counts?.[1]);
-  if (!(perSecond > 0) || counts?.[1] !== counts?.[2]) throw new Error(`h2load:\n${text}`);
-  return { perSecond, done };
-}
-
-/** A gRPC connection to a member. */
-export function connect(port: number): Promise<GrpcChannel> {
-  return GrpcChannel.connect({
-    address: `127.0.0.1:${port}`,
-    now: () => performance.now(),
-    after: (delay, callback) => {
-      const timer = setTimeout(callback, delay);
-      return () => clearTimeout(timer);
-    },
-    connectTimeoutMillis: 5_000,
-  });
-}
-
-/** One call. @returns the response. Errors: throws when the status is not OK. */
-export async function call(
-  channel: GrpcChannel,
-  path: string,
-  message: Uint8Array,
-): Promise<Uint8Array> {
-  const result = await channel.unary(path, message);
-  if (result.kind === "message") return result.message;
-  throw new Error(`${path}: ${result.status.code} ${result.status.message}`);
-}
-
-/** Makes `count` calls, many at a time. Errors: throws when one fails. */
-export async function callMany({ port, path, count, messageOf }: {
-  readonly port: number;
-  readonly path: string;
-  readonly count: number;
-  readonly messageOf: (call: number) => Uint8Array;
-}): Promise<void> {
-  let [sent, answered, ended] = [0, 0, 0];
-  const finished = Promise.withResolvers<void>();
-  const connectOne = () => RawClient.connect(port, path, () => void answered++);
-  const clients = [await connectOne(), await connectOne()];
-  for (const client of clients) {
-    const open = new Set<number>();
-    const send = () => {
-      while (sent < count && open.size < CALLS_UNDER_WAY && client.window > 2 * VALUE_BYTES) {
-        open.add(client.call(messageOf(sent++)));
-      }
-    };
-    client.onRead = send;
-    client.onLost = () => finished.reject(new Error(`${path}: the server closed the connection`));
-    client.onEnd = (id) => {
-      if (open.delete(id) && ++ended === count) finished.resolve();
-    };
-    send();
-    client.flush();
-  }
-  await finished.promise.finally(() => clients.forEach((client) => client.close()));
-  if (answered < count) throw new Error(`${path}: ${count - answered} of ${count} calls failed`);
-}
-
-/** Puts keys `0..count`. */
-export function fill(port: number, count: number): Promise<void> {
-  return callMany({ port, path: PATHS.put, count, messageOf: putMessage });
+  const [, done, succeeded] = /^requests: .*?(\d+) done, (\d+) succeeded/m.exec(text) ?? [];
+  if (!(perSecond > 0) || done !== succeeded) throw new Error(`h2load:\n${text}`);
+  return { perSecond, done: Number(done) };
 }
 
 export function pause(millis: number): Promise<void> {

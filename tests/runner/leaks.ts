@@ -23,8 +23,6 @@ export const UNCHECKED: readonly string[] = [
   "agents/operations/snapshots/archive_test.ts",
   // Starts the thread through the code that it tests.
   "agents/up/datastore/open_on_thread_test.ts",
-  // Timers of a workload outlast it.
-  "bench/scheduler_perf/",
 ];
 
 const REAL_IO =

@@ -1,9 +1,7 @@
 /** Runs the benchmarks at their smallest size, except those of the other `bench_test.ts` files. */
 import assert from "node:assert/strict";
-import { pods } from "../../agents/api/resources.ts";
 import { projectRoot } from "../source_tree.ts";
 import { checkResults, runBench } from "../system/bench_results.ts";
-import { clientOf, HOLLOW, withCluster } from "../system/cluster.ts";
 import { CONTAINERD_NEEDS } from "../system/containerd.ts";
 import { systemTest } from "../system/tools.ts";
 
@@ -15,12 +13,10 @@ const SIMPLE: readonly (readonly [string, number, Parameters<typeof systemTest>[
     ...["kubectl-1.36", "nft"] as const,
     ...CONTAINERD_NEEDS,
   ]],
-  ["workloads --nodes 5 --replicas 20 --completions 10 --objects 50 --idle-seconds 1", 4, []],
   ["deployments --nodes 5 --deployments 3 --replicas 4", 4, ["kube-controller-manager", ...PEERS]],
   ["gangs --waiting 20 --ends 50", 5, []],
-  ["micro --millis 2", 13, []],
+  ["micro --millis 2", 11, []],
   ["dns --services 10 --seconds 1", 3, ["dnsperf"]],
-  ["kubelet --pods 2 --rounds 1 --idle-seconds 1", 9, CONTAINERD_NEEDS],
   ["kubelets --pods 2 --thousands 1 --idle-seconds 1 --samples 1", 3, [
     "kubelet",
     ...CONTAINERD_NEEDS,
@@ -28,8 +24,7 @@ const SIMPLE: readonly (readonly [string, number, Parameters<typeof systemTest>[
   ["ingress --requests 200 --rounds 1", 2, ["h2load", "nginx"]],
   ["transfers --seconds 1 --rounds 1", 4, ["curl", "nginx", "traefik"]],
   ["services --services 20 --endpoints 3 --changes 2", 4, ["root", "ip", "nft", "conntrack"]],
-  ["apiserver --quick --alone --samples 1", 15, ["h2load", ...PEERS]],
-  ["store --quick --only put,list,watch,lease,half-put,p99,size", 27, ["h2load", "etcd-3.5"]],
+  ["store --samples 1", 4, ["h2load", "etcd-3.5"]],
 ];
 
 for (const [line, rows, needs] of SIMPLE) {
@@ -81,23 +76,6 @@ systemTest("bench soak", ["nft", ...CONTAINERD_NEEDS], async () => {
   }
   assert.match(printed, /: 30 Jobs, 48 failed connections$/m);
 });
-
-systemTest(
-  "bench apiserver with a peer: measures both alternately, and leaves the peer as it was",
-  ["h2load", ...PEERS],
-  () =>
-    withCluster([...HOLLOW, "--hollow-nodes", "0"], async (peer) => {
-      const { items } = await runBench(
-        `apiserver --quick --samples 2 --only create-pods --peer-kubeconfig ${peer.kubeconfig}`,
-      );
-      checkResults(items, 1);
-      const [{ data }] = items;
-      assert(data.Peer > 0 && data.LatencyPerc99 > 0 && data.ResidentMb > 0, JSON.stringify(data));
-      const client = await clientOf(peer);
-      assert.deepEqual((await client.list(pods, { namespace: "balsa-bench" })).items, []);
-      client.close();
-    }),
-);
 
 systemTest("bench writes", ["go-client", ...PEERS], async () => {
   const { items } = await runBench(

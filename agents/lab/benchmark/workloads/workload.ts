@@ -197,8 +197,6 @@ export type Params = Readonly<Record<string, number>>;
 export interface Workload {
   readonly name: string;
   readonly params: Params;
-  /** The clients with which `deno task bench scheduler` runs it by default; absent = none. */
-  readonly benchClients?: readonly ("direct" | "https")[];
   /** The least throughput, in pods per second; absent or 0 = none. */
   readonly threshold?: number;
   /** Fields of its file that have no effect. */

@@ -93,7 +93,6 @@ const nodeAffinity: TestCase = {
     {
       name: "5000Nodes_10000Pods",
       params: { initNodes: 5000, initPods: 5000, measurePods: 10_000 },
-      benchClients: ["direct"],
     },
   ],
 };
@@ -107,7 +106,6 @@ const antiAffinity: TestCase = {
     {
       name: "5000Nodes_2000Pods",
       params: { initNodes: 5000, initPods: 1000, measurePods: 2000 },
-      benchClients: ["direct"],
     },
   ],
 };
@@ -135,7 +133,7 @@ function paired(name: string, podTemplate: Template, nodes: CreateNodes): TestCa
     operations: inTwoNamespaces(nodes),
     workloads: [
       { name: "5Nodes", params: few(10) },
-      { name: "5000Nodes_5000Pods", params: FIVE_THOUSAND, benchClients: ["direct"] },
+      { name: "5000Nodes_5000Pods", params: FIVE_THOUSAND },
     ],
   };
 }
@@ -165,7 +163,6 @@ const mixed: TestCase = {
     {
       name: "5000Nodes_5000Pods",
       params: { initNodes: 5000, initPods: 2000, measurePods: 5000 },
-      benchClients: ["direct"],
     },
   ],
 };

@@ -27,7 +27,6 @@ const gang: TestCase = {
     {
       name: "5000Nodes_10Gangs",
       params: { initNodes: 5000, initPods: 1000, measurePods: 50_000, gangSize: 5000 },
-      benchClients: ["direct"],
     },
   ],
 };

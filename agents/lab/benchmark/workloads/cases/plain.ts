@@ -33,18 +33,15 @@ const basic: TestCase = {
     {
       name: "5000Nodes_10000Pods",
       params: { initNodes: 5000, initPods: 1000, measurePods: 10_000 },
-      benchClients: ["direct", "https"],
     },
     {
       name: "5000Nodes_50000Pods",
       params: { initNodes: 5000, initPods: 5000, measurePods: 50_000 },
-      benchClients: ["direct"],
     },
     {
       name: "100000Nodes_100000Pods",
       params: { initNodes: 100_000, initPods: 1000, measurePods: 100_000 },
-      // All pods in less than 30 seconds.
-      benchClients: ["direct"],
+      // All pods in less than 30 seconds.,
     },
   ],
 };
@@ -63,7 +60,6 @@ const hollow: TestCase = {
     {
       name: "5000Nodes_10000Pods",
       params: { initNodes: 5000, initPods: 1000, measurePods: 10_000 },
-      benchClients: ["direct"],
     },
   ],
 };
@@ -81,7 +77,6 @@ const daemonSet: TestCase = {
     {
       name: "15000Nodes",
       params: { initNodes: 15_000, measurePods: 30_000 },
-      benchClients: ["direct"],
     },
   ],
 };
@@ -104,7 +99,6 @@ const preemptionBasic: TestCase = {
     {
       name: "5000Nodes",
       params: { initNodes: 5000, initPods: 20_000, measurePods: 5000 },
-      benchClients: ["direct"],
     },
   ],
 };
@@ -123,7 +117,6 @@ const preemptionAsync: TestCase = {
     {
       name: "5000Nodes",
       params: { initNodes: 5000, initPods: 20_000, measurePods: 5000 },
-      benchClients: ["direct"],
     },
   ],
 };
@@ -146,7 +139,6 @@ const unschedulable: TestCase = {
     {
       name: "5kNodes/100Init/10kPods",
       params: { initNodes: 5000, initPods: 100, measurePods: 10_000 },
-      benchClients: ["direct"],
     },
     {
       name: "5kNodes/20kInit/10kPods",
@@ -175,7 +167,6 @@ const backlog: TestCase = {
     {
       name: "5000Nodes_10000Waiting",
       params: { initNodes: 5000, waitingPods: 10_000, measurePods: 10_000 },
-      benchClients: ["direct"],
     },
   ],
 };
@@ -199,7 +190,6 @@ const mixedChurn: TestCase = {
     {
       name: "5000Nodes_10000Pods",
       params: { initNodes: 5000, measurePods: 10_000 },
-      benchClients: ["direct"],
     },
   ],
 };

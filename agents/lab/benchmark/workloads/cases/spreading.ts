@@ -41,7 +41,6 @@ function spreading(name: string, template: Template): TestCase {
       {
         name: "5000Nodes_5000Pods",
         params: { initNodes: 5000, initPods: 5000, measurePods: 5000 },
-        benchClients: ["direct"],
       },
     ],
   };
@@ -97,7 +96,6 @@ const secrets: TestCase = {
     {
       name: "5000Nodes_10000Pods",
       params: { initNodes: 5000, initPods: 1000, measurePods: 10_000 },
-      benchClients: ["direct"],
     },
   ],
 };
@@ -119,7 +117,7 @@ function withVolumes(options: {
     operations: [nodes, { ...createPods, count: "$initPods" }, measured],
     workloads: [
       { name: "5Nodes", params: { initNodes: 5, initPods: 5, measurePods: 10 } },
-      { name: largeName, params: { initNodes: 5000, ...pods }, benchClients: ["direct"] },
+      { name: largeName, params: { initNodes: 5000, ...pods } },
     ],
   };
 }

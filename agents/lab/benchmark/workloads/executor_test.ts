@@ -1,0 +1,88 @@
+/** Tests of the workloads at their smallest sizes, with the scheduler in the server's process. */
+import assert from "node:assert/strict";
+import { pods } from "../../../api/resources.ts";
+import { createInProcessClient } from "../../../client/in_process.ts";
+import { InformerSet } from "../../../client/informer_set.ts";
+import { runKubeScheduler } from "../../../kube_scheduler/run.ts";
+import { systemClock as clock } from "../../../machine/clock.ts";
+import { startServer } from "../cluster.ts";
+import { Addressing } from "../profiles/addressing.ts";
+import { BALSA } from "../profiles/built_in.ts";
+import { parseProfile } from "../profiles/profile.ts";
+import { TEST_CASES } from "./cases/mod.ts";
+import { Executor } from "./executor.ts";
+import { readPerformanceConfig } from "./performance_config.ts";
+import { Progress } from "./progress.ts";
+import { type Selected, selectWorkloads } from "./workload.ts";
+
+/** At most this many nodes and pods in all. */
+const TINY = 60;
+
+/** @returns the number of measured pods; it waits for their bindings */
+async function run(selected: Selected): Promise<number> {
+  await using stack = new AsyncDisposableStack();
+  const directory = await Deno.makeTempDir();
+  stack.defer(() => Deno.remove(directory, { recursive: true }));
+  const { api } = stack.use(await startServer(directory));
+  const user = { name: "admin", groups: ["system:masters"] };
+  const client = createInProcessClient({ port: api.port, user });
+  const informers = stack.adopt(new InformerSet({ client, clock }), (set) => set.stop());
+  const starting = runKubeScheduler({ client, clock, informers, log: () => {} });
+  informers.start();
+  stack.adopt(await starting, (scheduler) => scheduler.stop());
+  const progress = new Progress(informers.of(pods), { clock, timeoutMillis: 120_000 });
+  stack.defer(() => progress.close());
+  let measured = 0;
+  await new Executor({
+    ...{ client, informers, clock, progress, addressing: new Addressing(parseProfile(BALSA)) },
+    async observe({ isMeasured, namespaces }, perform) {
+      progress.onBound = (namespace, count) => {
+        if (isMeasured && namespaces.includes(namespace)) measured += count;
+      };
+      await perform();
+    },
+  }, selected).run();
+  return measured;
+}
+
+Deno.test("workloads are found by full name, by case and by upstream's names of variants", () => {
+  const names = (pattern: string) => selectWorkloads(TEST_CASES, pattern).map(({ name }) => name);
+  assert.deepEqual(names("SchedulingBasic/5000Nodes"), ["SchedulingBasic/5000Nodes"]);
+  const basic = TEST_CASES.find(({ name }) => name === "SchedulingBasic");
+  assert.equal(names("SchedulingBasic").length, basic?.workloads.length);
+  assert.deepEqual(names("SchedulingBasic/5000Nodes_10000Pods_QueueingHintsEnabled"), [
+    "SchedulingBasic/5000Nodes_10000Pods",
+  ]);
+  assert.deepEqual(names("Scheduling"), []);
+});
+
+for (const selected of TEST_CASES.flatMap(({ name }) => selectWorkloads(TEST_CASES, name))) {
+  const size = Object.values(selected.workload.params).reduce((sum, value) => sum + value, 0);
+  if (size > TINY) continue;
+  Deno.test(`${selected.name} binds its pods`, async () => assert(await run(selected) > 0));
+}
+
+const CONFIG = `
+- name: Spread
+  defaultPodTemplatePath: pod.yaml
+  workloadTemplate:
+  - {opcode: createNodes, countParam: $nodes, labelNodePrepareStrategy: {labelKey: zone, labelValues: [a, b]}}
+  - {opcode: createPods, count: 6, collectMetrics: true}
+  - {opcode: barrier}
+  workloads:
+  - {name: 3Nodes, labels: [short], params: {nodes: 3}}
+- name: Devices
+  workloadTemplate: [{opcode: reboot}]
+`;
+
+Deno.test("files in upstream's format run, and what is not supported is named", async () => {
+  const directory = await Deno.makeTempDir();
+  await Deno.writeTextFile(`${directory}/performance-config.yaml`, CONFIG);
+  const pod = "kind: Pod\napiVersion: v1\nmetadata: {generateName: pod-}\n" +
+    "spec: {containers: [{name: pause, image: pause}]}\n";
+  await Deno.writeTextFile(`${directory}/pod.yaml`, pod);
+  const config = await readPerformanceConfig(`${directory}/performance-config.yaml`);
+  await Deno.remove(directory, { recursive: true });
+  assert.deepEqual(config.problems, ["Devices: operation reboot is not supported"]);
+  assert.equal(await run(selectWorkloads(config.testCases, "Spread")[0]), 6);
+});
