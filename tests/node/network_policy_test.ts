@@ -7,6 +7,7 @@ import { namespaces, pods } from "../../agents/api/resources.ts";
 import { networkPolicies } from "../../agents/api/rows/networking.ts";
 import type { NetworkPolicySpec } from "../../agents/api/types.ts";
 import { systemClock } from "../../agents/machine/clock.ts";
+import { ManualClock } from "../../agents/machine/manual_clock.ts";
 import { runNetworkPolicy } from "../../agents/addons/network_policy/run.ts";
 import { openGuard } from "../../agents/addons/network_policy/guard.ts";
 import { nftRunner } from "../../agents/machine/nft.ts";
@@ -264,6 +265,58 @@ systemTest(
         await expect("own4 own6");
         await client.delete(networkPolicies, metadata);
         await until(async () => !(await nft.tables!()).has("bridge balsa-policy"));
+      } finally {
+        await enforcer.stop();
+      }
+    }),
+);
+
+systemTest(
+  "an egress policy applies to the node's ports, also while a firewall has removed its table",
+  ["root", "ip", "nft"],
+  () =>
+    withServiceNetwork(async ({ ask, onNode }) => {
+      const client = new MemoryApi(systemClock).client();
+      await client.create(namespaces, { metadata: { name: namespace } });
+      for (const name of ["a", "b"] as const) await client.create(pods, podOf(name));
+      const metadata = { name: "p", namespace };
+      const spec = { ...podsOf("b"), policyTypes: [...both] };
+      await client.create(networkPolicies, { metadata, spec });
+      const nft = nftRunner(onNode, onNode.at(-1));
+      const enforcer = await runNetworkPolicy({
+        client,
+        // The table is not restored.
+        clock: new ManualClock(Date.now()),
+        nodeName: NODE_NAME,
+        nft,
+        guard: await openGuard(onNode.at(-1)),
+        log: (_, message) => assert.fail(message),
+      });
+      const tcp = async (place: Place, host: string) =>
+        (await ask(place, { kind: "tcp", host, port: TCP_PORT }))[0];
+      try {
+        for (
+          const [node, address] of [["10.244.1.1", "address"], [
+            "fd00:244::1",
+            "address6",
+          ]] as const
+        ) {
+          await until(async () => await tcp("a", node) === `node ${PODS.a[address]}`);
+          assert.equal(await tcp("b", node), "refused");
+          assert.equal(await tcp("node", PODS.b[address]), `b ${node}`, "a probe");
+        }
+        const egress = [{
+          to: [{ ipBlock: { cidr: "10.244.1.1/32" } }],
+          ports: [{ port: TCP_PORT }],
+        }];
+        await client.update(networkPolicies, { metadata, spec: { ...spec, egress } });
+        await until(async () => await tcp("b", "10.244.1.1") === `node ${PODS.b.address}`);
+        assert.equal(await tcp("b", "fd00:244::1"), "refused");
+        await nft("delete table inet balsa-policy\n");
+        const datagram = { kind: "udp", host: "10.244.1.1", port: UDP_PORT } as const;
+        await ask("b", { ...datagram, waitMillis: 0 });
+        await ask("a", datagram);
+        assert.deepEqual(await ask("node", { kind: "senders" }), [PODS.a.address]);
       } finally {
         await enforcer.stop();
       }

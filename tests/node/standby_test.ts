@@ -28,7 +28,7 @@ systemTest("an agent without a server restores its tables, and guards its pods",
     await Deno.makeTempDir(),
     (one) => Deno.remove(one, { recursive: true }),
   );
-  const isolated = { egress: [], ingress: ["10.42.0.2"] };
+  const isolated = { egress: ["10.42.0.2"], ingress: [] };
   const saved = JSON.stringify({ pods: [], addresses: [], released: [], isolated });
   await Deno.writeTextFile(join(root, "pod-addresses.json"), saved);
   const [clock, nft] = [new ManualClock(), nftRunner()];

@@ -4,7 +4,7 @@ import { CHECKED_MARK, type Guard, type Isolated } from "./render_policies.ts";
 
 const CHAIN = "BALSA-GUARD";
 const jumps = (command: string) =>
-  ["FORWARD", "OUTPUT"].map((hook) => `${command} ${hook} -j ${CHAIN}`);
+  ["INPUT", "FORWARD", "OUTPUT"].map((hook) => `${command} ${hook} -j ${CHAIN}`);
 /** Naming the chain creates or empties it. */
 const transaction = (...lines: readonly string[]) =>
   ["*security", `:${CHAIN} -`, ...lines, "COMMIT\n"].join("\n");

@@ -14,7 +14,7 @@ import { CHECKED_MARK, type Guard, GUARD_PRIORITY, type Isolated } from "./rende
  * list ruleset` would otherwise name this table, and the kernel would reject the whole file.
  */
 const TABLE = "balsa-guard ";
-const HOOKS = { forward: 2, output: 3 } as const;
+const HOOKS = { input: 1, forward: 2, output: 3 } as const;
 const [NFTABLES, INET, OWNER, APPEND] = [10, 1, 2, 0x800];
 const [BATCH_BEGIN, BATCH_END] = [16, 17];
 const COMMANDS = { newTable: 0, deleteTable: 2, newChain: 3, newRule: 6 } as const;
@@ -109,6 +109,7 @@ function encodeGuard(isolated: Isolated): Uint8Array<ArrayBuffer> {
   if (isolated.egress.length + isolated.ingress.length > 0) {
     add(COMMANDS.newTable, { 2: OWNER });
     for (const [chain, hook] of Object.entries(HOOKS)) {
+      if (chain === "input" && isolated.egress.length === 0) continue;
       add(COMMANDS.newChain, { 3: chain, 4: { 1: hook, 2: GUARD_PRIORITY }, 7: "filter" });
       for (const rule of rulesOf(isolated)) add(COMMANDS.newRule, { 2: chain, 4: rule });
     }

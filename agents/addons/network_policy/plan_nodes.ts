@@ -1,5 +1,7 @@
-/** PURE. The facts about other nodes on which a node's policy rules depend. */
+/** PURE. The facts about nodes on which a node's policy rules depend. */
 import { findCondition } from "../../api/conditions.ts";
+import { DNS_SERVER_ANNOTATION } from "../../api/dns_server.ts";
+import { formatAddress, parseAddress } from "../../api/ip.ts";
 import { addressesOf } from "../../api/kinds/core/node_addresses.ts";
 import { parseMillis } from "../../api/time.ts";
 import type { Node } from "../../api/types.ts";
@@ -48,6 +50,27 @@ export function planNodes(others: readonly Node[]): OtherNodes {
     return { sinceMillis: parseMillis(time) - UNNOTICED_MILLIS, pods, sources };
   });
   return { pods: toRanges(others.flatMap(rangesOf)), proxies, absent };
+}
+
+/** The DNS servers of the nodes. */
+export interface NodeDns {
+  /** Their addresses in the Service `kube-dns`. */
+  readonly servers: readonly string[];
+  /** Addresses of this node's pod ranges, where a pod of its server would be. */
+  readonly asPod: readonly string[];
+}
+
+export function planDns(all: readonly Node[], ownName: string): NodeDns {
+  const servers = all.flatMap((node) => parseAddress(dnsServerOf(node)) ?? []);
+  const own = all.filter(({ metadata }) => metadata.name === ownName);
+  return {
+    servers: [...new Set(servers.map((one) => formatAddress(one)))],
+    asPod: own.flatMap(rangesOf).map(bridgeAddressOf),
+  };
+}
+
+export function dnsServerOf({ metadata }: Node): string {
+  return metadata.annotations?.[DNS_SERVER_ANNOTATION] ?? "";
 }
 
 export function absentSince({ status }: Node): string | undefined {

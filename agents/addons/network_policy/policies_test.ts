@@ -91,6 +91,10 @@ function isLetThrough(table: NftTable, { port, protocol, source, target }: Conne
   // The same applies to packets that IPVS forwards.
   const [forwarded, sent] = ["forward", "output"].map((hook) => follow(hook) ?? true);
   assert.equal(sent, forwarded);
+  // An address that is no pod's can be the node's own.
+  if (OUTSIDE.includes(target) && table.chains.has("input")) {
+    assert.equal(follow("input") ?? true, forwarded);
+  }
   return forwarded;
 }
 
@@ -327,4 +331,56 @@ Deno.test("the ranges of a rule are one set, whatever the number of its ports", 
     [...chains].filter(([name]) => name.startsWith("policy")).map(([, rules]) => rules.length),
     [3, 1],
   );
+});
+
+Deno.test("egress rules select the nodes' DNS servers like the pods of CoreDNS", () => {
+  const system = { namespaceSelector: { matchLabels: { name: "kube-system" } } };
+  const coreDns = { ...system, podSelector: { matchLabels: { "k8s-app": "kube-dns" } } };
+  const block = (cidr: string, ...except: string[]) => [{ ipBlock: { cidr, except } }];
+  const udp = [{ protocol: "UDP", port: 53 }];
+  const cases: readonly (readonly [rule: object | null, protocols: string])[] = [
+    [null, ""],
+    [{}, "UDP TCP"],
+    [{ ports: udp }, "UDP"],
+    [{ ports: [{ port: 50, endPort: 53 }] }, "TCP"],
+    [{ ports: [{ protocol: "UDP", port: "dns" }, { port: "dns-tcp" }] }, "UDP TCP"],
+    [{ ports: [{ port: 443 }] }, ""],
+    [{ to: [coreDns], ports: [...udp, { port: 53 }] }, "UDP TCP"],
+    [{ to: [system] }, "UDP TCP"],
+    [{ to: [{ namespaceSelector: {} }], ports: [{ protocol: "UDP" }] }, "UDP"],
+    [{ to: [{ podSelector: {} }] }, ""],
+    [{ to: [{ ...system, podSelector: { matchLabels: { app: "other" } } }] }, ""],
+    [{ to: block("169.254.20.53/32"), ports: udp }, "UDP"],
+    [{ to: block("10.0.0.0/8"), ports: udp }, "UDP"],
+    [{ to: block("0.0.0.0/0", "169.254.0.0/16") }, "UDP TCP"],
+    [{ to: block("198.51.100.53/32"), ports: udp }, ""],
+  ];
+  const metadata = { name: "a", uid: "a", namespace: "shop" };
+  const source = "10.42.0.2";
+  const pod = {
+    metadata,
+    spec: { nodeName: NODE, containers: [] },
+    status: { podIPs: [{ ip: source }] },
+  };
+  for (const [rule, expected] of cases) {
+    const spec = { podSelector: {}, policyTypes: ["Egress"], egress: rule === null ? [] : [rule] };
+    const plan = planPolicies({
+      namespaces: [{
+        metadata: { name: "kube-system", labels: { name: "kube-system" } },
+        spec: {},
+      }],
+      pods: [pod as unknown as Pod],
+      policies: [{ metadata, spec } as NetworkPolicy],
+      nodeName: NODE,
+      admitted: new Map(),
+      dns: { servers: [OUTSIDE[0]], asPod: ["10.42.0.1"] },
+    });
+    const table = renderPolicies(plan, new KeyNames());
+    for (const [target, port] of [["169.254.20.53", 54], [OUTSIDE[0], 53]] as const) {
+      const open = (["UDP", "TCP"] as const).filter((protocol) =>
+        isLetThrough(table, { source, target, port, protocol })
+      );
+      assert.equal(open.join(" "), expected, `${target} ${JSON.stringify(rule)}`);
+    }
+  }
 });

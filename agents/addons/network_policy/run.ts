@@ -17,7 +17,15 @@ import { SyncLoop } from "../../runtime/sync_loop.ts";
 import { PeriodicTasks } from "../../runtime/periodic_tasks.ts";
 import { isSameToOthers } from "../network/node_facts.ts";
 import { LocalPods, type Sandboxes, type SavedPods } from "./local_pods.ts";
-import { type AbsentNode, absentSince, type OtherNodes, planNodes } from "./plan_nodes.ts";
+import {
+  type AbsentNode,
+  absentSince,
+  dnsServerOf,
+  type NodeDns,
+  type OtherNodes,
+  planDns,
+  planNodes,
+} from "./plan_nodes.ts";
 import { planPolicies } from "./plan_policies.ts";
 import { type Guard, KeyNames, renderPolicies, TABLE } from "./render_policies.ts";
 import { KernelTable } from "./kernel_table.ts";
@@ -82,6 +90,7 @@ class Enforcer implements RunningNetworkPolicy {
   readonly #nodesRead = Promise.withResolvers<void>();
   /** Null = the nodes have changed since. */
   #others: OtherNodes | null = null;
+  #dns: NodeDns | null = null;
   /** At the last two checks: a node that returns is Ready before its service proxy has synced. */
   #wereAbsent: readonly (readonly AbsentNode[])[] = [[], []];
   readonly #local: LocalPods;
@@ -165,9 +174,10 @@ class Enforcer implements RunningNetworkPolicy {
     });
     this.#nodes.addHandler((changes) => {
       const isSame = ({ object, old }: Change<Node>) =>
-        old && isSameToOthers(old, object) && absentSince(old) === absentSince(object);
+        old && isSameToOthers(old, object) && absentSince(old) === absentSince(object) &&
+        dnsServerOf(old) === dnsServerOf(object);
       if (changes.every(isSame)) return;
-      this.#others = null;
+      this.#others = this.#dns = null;
       changed();
     });
     this.#namespaces.addHandler((changes) => {
@@ -284,6 +294,7 @@ class Enforcer implements RunningNetworkPolicy {
       nodeName: this.#options.nodeName,
       admitted: this.#local.addresses,
       proxies: others.proxies,
+      dns: this.#dns ??= planDns(this.#nodes.lister.list(), this.#options.nodeName),
     });
     const { egress, ingress } = plan.isolated;
     const isolated = { egress: [...egress.keys()], ingress: [...ingress.keys()] };

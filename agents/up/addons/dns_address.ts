@@ -4,7 +4,7 @@
  * of host ports and Services apply, to a port that other name servers of the machine don't use.
  */
 import { DNS_PORT, type ServerAddress } from "../../addons/dns/forward/resolv_conf.ts";
-import { POD_DNS_ADDRESS } from "../../api/dns_server.ts";
+import { POD_DNS_ADDRESS, POD_DNS_PORT } from "../../api/dns_server.ts";
 import { conntrackTable } from "../../kube_proxy/conntrack.ts";
 import type { Clock } from "../../machine/clock.ts";
 import type { Log } from "../../machine/log.ts";
@@ -14,8 +14,7 @@ import { SyncLoop } from "../../runtime/sync_loop.ts";
 import { isTaken } from "../listen_address.ts";
 import { parseAddress } from "../../api/ip.ts";
 
-/** Below 1024, because any user could otherwise bind it as well, and receive the queries. */
-export const POD_DNS_SOCKET: ServerAddress = { address: POD_DNS_ADDRESS, port: 54 };
+export const POD_DNS_SOCKET: ServerAddress = { address: POD_DNS_ADDRESS, port: POD_DNS_PORT };
 export const DNS_TABLE = "ip balsa-dns";
 /** A route and no address of an interface, which other programs could take for the machine's. */
 const ROUTE = ["local", POD_DNS_ADDRESS, "dev", "lo"];
