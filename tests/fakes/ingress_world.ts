@@ -8,6 +8,7 @@ import {
   events,
   ingressClasses,
   ingresses,
+  namespaces,
   secrets,
   services,
 } from "../../agents/api/resources.ts";
@@ -186,6 +187,12 @@ export async function serve(
 
 export async function withdraw(client: Client, name: string, port: number): Promise<void> {
   await client.delete(endpointSlices, { namespace: NAMESPACE, name: `${name}-${port}` });
+}
+
+/** Creates the namespace, with the label by which an administrator allows its ExternalNames. */
+export async function allowExternalNames(client: Client): Promise<void> {
+  const labels = { "balsa.dev/allow-external-names": "true" };
+  await client.create(namespaces, { metadata: { name: NAMESPACE, labels } });
 }
 
 export interface IngressWish {

@@ -21,6 +21,7 @@ import type { Client } from "../../client/client.ts";
 import type { Change } from "../../client/informer.ts";
 import type { InformerSet } from "../../client/informer_set.ts";
 import { NamedObjects } from "./named_objects.ts";
+import { allowsExternalNames, isExternalName } from "./plan/external_names.ts";
 import { planGateways, type PlannedGateways } from "./plan/gateway/plan_gateways.ts";
 import { hasFeatureList } from "./plan/gateway/support.ts";
 import {
@@ -32,7 +33,8 @@ import {
 } from "./plan/gateway/types.ts";
 import type { Planned } from "./plan/plan_ingress.ts";
 import type { SecretOf } from "./plan/planned.ts";
-import { CONTROLLER, type PlannedTable, planTable } from "./plan/plan_table.ts";
+import { CONTROLLER } from "./plan/classes.ts";
+import { type PlannedTable, planTable } from "./plan/plan_table.ts";
 import { protectionsOf, type ServiceOf } from "./plan/protections.ts";
 import type { Resource } from "../../api/resource.ts";
 import type { ServedRoutes } from "./serve.ts";
@@ -74,11 +76,9 @@ export function followRoutes(
   const classInformer = informers.of<IngressClass>(ingressClasses);
   const serviceInformer = informers.of<Service>(services);
   const serviceOf: ServiceOf = (namespace, name) => serviceInformer.lister.get({ namespace, name });
-  const { client, clock } = options;
-  const named = <T extends KubeObject>(resource: Resource) => {
-    const onFailure = (error: Error) => options.onFailure(resource, error);
-    return new NamedObjects<T>({ client, clock, resource, onFailure }, () => planSoon());
-  };
+  const { clock } = options;
+  const named = <T extends KubeObject>(resource: Resource) =>
+    namedObjects<T>(resource, options, () => planSoon());
   const [namedSecrets, namedMaps] = [named<Secret>(secrets), named(configMaps)];
   const secretOf: SecretOf = (namespace, name) => namedSecrets.get(namespace, name);
   const sweep = () => [namedSecrets, namedMaps].forEach((one) => one.sweep());
@@ -87,12 +87,14 @@ export function followRoutes(
   let cancel: (() => void) | null = null;
   const plan = () => {
     cancel = null;
+    const externalNamespaces = externalNamespacesOf(informers);
     const gateways = planFollowed(secretOf, namedMaps);
     const input = {
       ingresses: ingressInformer.lister.list(),
       classes: classInformer.lister.list(),
       secretOf,
       serviceOf,
+      externalNamespaces,
       known,
       addresses: options.addresses,
     };
@@ -102,7 +104,8 @@ export function followRoutes(
     sweep();
     // Clients would get a wrong certificate, or a rejection.
     if (namedSecrets.isLoading || namedMaps.isLoading) return;
-    options.planned(planned, { table, certificates, secrets, streams: gateways.streams });
+    const { streams } = gateways;
+    options.planned(planned, { table, certificates, secrets, streams, externalNamespaces });
   };
   const planSoon = () => {
     if (phase === "started") cancel ??= clock.after(GATHER_MILLIS, plan);
@@ -118,10 +121,9 @@ export function followRoutes(
   const planFollowed = followGateways(informers, options, { planAfter, planSoon });
   ingressInformer.addHandler(planAfter);
   classInformer.addHandler(planSoon);
+  followExternalNames(informers, planSoon);
   serviceInformer.addHandler((changes) => {
-    const hasChanged = ({ object, old }: Change<Service>): boolean =>
-      !equalJson(protectionsOf(object), protectionsOf(old));
-    if (phase !== "started" || !changes.some(hasChanged)) return;
+    if (phase !== "started" || !changes.some(changesProtections)) return;
     // Without a delay, because the endpoints of a new Service are used without a plan.
     cancel?.();
     plan();
@@ -138,6 +140,39 @@ export function followRoutes(
     sweep();
   };
   return { start, planSoon, stop };
+}
+
+function namedObjects<T extends KubeObject>(
+  resource: Resource,
+  { client, clock, onFailure }: RoutesOptions,
+  onChange: () => void,
+): NamedObjects<T> {
+  return new NamedObjects<T>({
+    client,
+    clock,
+    resource,
+    onFailure: (error) => onFailure(resource, error),
+  }, onChange);
+}
+
+function changesProtections({ object, old }: Change<Service>): boolean {
+  return !equalJson(protectionsOf(object), protectionsOf(old));
+}
+
+function followExternalNames(informers: InformerSet, planSoon: () => void): void {
+  informers.of(namespaces).addHandler((changes) => {
+    const isAllowed = ({ object, old = object }: Change): boolean =>
+      [object, old].some(allowsExternalNames);
+    if (changes.some(isAllowed)) planSoon();
+  });
+  informers.of<Service>(services).addHandler((changes) => {
+    if (changes.some(({ object, old }) => [object, old].some(isExternalName))) planSoon();
+  });
+}
+
+function externalNamespacesOf(informers: InformerSet): ReadonlySet<string> {
+  const allowed = informers.of(namespaces).lister.list().filter(allowsExternalNames);
+  return new Set(allowed.map(({ metadata }) => metadata.name!));
 }
 
 /** The Secrets of certificates, without their other keys. */
@@ -248,6 +283,7 @@ function followGateways(
       keyPairProblem,
       configMapOf: (namespace, name) => configMaps.get(namespace, name),
       serviceOf: (namespace, name) => serviceInformer.lister.get({ namespace, name }),
+      externalNamespaces: externalNamespacesOf(informers),
       labelsOf: (name) => namespaceInformer.lister.get({ name })?.metadata.labels,
     });
     return planned;

@@ -15,6 +15,7 @@ import type { Client } from "../../client/client.ts";
 import { GATEWAY_RESOURCES, type GatewayPlural, GROUP } from "./plan/gateway/types.ts";
 import type { Condition, Gateway, RouteObject } from "./plan/gateway/types.ts";
 import {
+  allowExternalNames,
   HOST,
   keepSecret,
   pairFor,
@@ -279,6 +280,7 @@ Deno.test("a TCPRoute resolves an ExternalName of the cluster, and rejects a loo
   withIngress(async ({ client, logged }) => {
     const port = freePort();
     await define(client);
+    await allowExternalNames(client);
     await serve(client, "local", [port]);
     const spec = { type: "ExternalName", externalName: "local.shop.svc", ports: [{ port: 80 }] };
     await client.create(services, { metadata: { namespace: NAMESPACE, name: "db" }, spec });

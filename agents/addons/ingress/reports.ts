@@ -86,13 +86,13 @@ export class Reports {
   async #writeStatuses(): Promise<void> {
     const pending = this.#pending;
     let failure = "";
-    for (const [key, { place, resource, status }] of pending) {
+    for (const [key, { annotations, place, resource, status }] of pending) {
       // Newer statuses arrived: the next run writes them.
       if (pending !== this.#pending) return;
       try {
         await this.#options.client.patch(resource, { ...place, subresource: "status" }, {
           type: "application/merge-patch+json",
-          body: { status },
+          body: { ...annotations && { metadata: { annotations } }, status },
         });
         pending.delete(key);
       } catch (error) {

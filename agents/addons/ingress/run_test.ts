@@ -12,6 +12,7 @@ import { ingresses, services } from "../../api/resources.ts";
 import type { Ingress } from "../../api/types.ts";
 import { ManualClock } from "../../machine/manual_clock.ts";
 import {
+  allowExternalNames,
   eventsOf,
   HOST,
   keepSecret,
@@ -322,6 +323,7 @@ Deno.test("an ExternalName Service needs no ports, and can't refer to this machi
     response.end();
   });
   await withIngress(async ({ client, http, logged }) => {
+    await allowExternalNames(client);
     await client.create(services, {
       metadata: { namespace: "shop", name: "outside" },
       spec: { type: "ExternalName", externalName: "localhost" },

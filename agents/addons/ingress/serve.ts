@@ -51,6 +51,8 @@ export interface ServedRoutes {
   readonly certificates: readonly CertificateRef[];
   /** Those of the certificates, by `namespace/name`. */
   readonly secrets: ReadonlyMap<string, Pick<Secret, "data">>;
+  /** The namespaces whose ExternalName Services are backends. Default: none. */
+  readonly externalNamespaces?: ReadonlySet<string>;
 }
 
 export interface ProxyState {
@@ -101,6 +103,7 @@ export class LocalProxy implements ProxyServer {
   readonly #streams: StreamPorts;
   readonly #opening: SyncLoop;
   readonly #ports: { httpPort?: OpenPort; httpsPort?: OpenPort } = {};
+  #externalNamespaces: ServedRoutes["externalNamespaces"];
   #problems: readonly string[] = [];
   #secretProblems: ProxyState["secretProblems"] = [];
 
@@ -117,7 +120,11 @@ export class LocalProxy implements ProxyServer {
     const warn = seldom(context);
     const isOutdated = () => isWatchOutdated(sources.slices);
     const shared = {
-      endpointsOf: (port: ServicePortRef) => isOutdated() ? null : endpoints.of(port),
+      endpointsOf: (port: ServicePortRef) => {
+        const found = isOutdated() ? null : endpoints.of(port);
+        // A Service that changes its type is used before the routes are planned again.
+        return found?.isExternal && !this.#externalNamespaces?.has(port.namespace) ? null : found;
+      },
       log: (message: string, fields: Readonly<Record<string, string>>) =>
         warn(message, isOutdated() ? { ...fields, reason: OUTDATED } : fields),
     };
@@ -156,7 +163,9 @@ export class LocalProxy implements ProxyServer {
     };
   }
 
-  async use({ certificates, secrets, streams, table }: ServedRoutes): Promise<void> {
+  async use(routes: ServedRoutes): Promise<void> {
+    const { certificates, secrets, streams, table } = routes;
+    this.#externalNamespaces = routes.externalNamespaces;
     const secretOf = (namespace: string, name: string) => secrets.get(`${namespace}/${name}`);
     const ofHttps = certificates.filter(({ isStream }) => !isStream);
     this.#secretProblems = [...this.#certificates.use(ofHttps, secretOf)];

@@ -45,6 +45,7 @@ import {
   planStatus,
   quorumProblem,
 } from "./plan_status.ts";
+import { observeRefusals } from "./refusals.ts";
 import { volumesDirectories } from "./volume_problems.ts";
 import { findNodeRecord } from "../../up/node/node_directories.ts";
 import { readCertificates } from "../install/certificates.ts";
@@ -100,6 +101,7 @@ export function observeStatus(
     );
     const storage = remember(CLOCKS_MILLIS, () => observeStorage(dataDir));
     const kept = remember(CLOCKS_MILLIS, () => observeKeptObjects(client));
+    const refusals = remember(CLOCKS_MILLIS, () => observeRefusals(client));
     const paths = remember(PATHS_MILLIS, () => observePaths(dataDir));
     try {
       await Promise.all(followed.map(({ ready }) => ready));
@@ -123,6 +125,7 @@ export function observeStatus(
           ...times,
           ...await observeLimits(dataDir, urls),
           keptObjects: await kept(),
+          refusals: await refusals(),
           storage: await storage(),
           checks: planCheck(await readFacts(dataDir, null)),
           paths: await paths(),

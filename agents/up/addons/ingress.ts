@@ -8,7 +8,7 @@ import { ApiError } from "../../api/status.ts";
 import type { IngressClass } from "../../api/types.ts";
 import type { Client } from "../../client/client.ts";
 import type { IngressSettings } from "../../flags/ingress_flags.ts";
-import { CLASS_NAME, CONTROLLER, DEFAULT_CLASS } from "../../addons/ingress/plan/plan_table.ts";
+import { CLASS_NAME, CONTROLLER, DEFAULT_CLASS } from "../../addons/ingress/plan/classes.ts";
 import { runIngress, type RunningIngress } from "../../addons/ingress/run.ts";
 import { within } from "../../machine/clock.ts";
 import { EventRecorder } from "../../runtime/events.ts";

@@ -99,6 +99,14 @@ systemTest(
       const own = ["ingress", "--kubeconfig", cluster.kubeconfig, ...ports];
       const ingress = await startBalsa([...own, "--cluster-domain", "k8s.test"], inside);
       assert.equal(await ask("https", 8443), "hello\n");
+      assert.match(events.stdout, /Refused .*Service default\/alias is an ExternalName/);
+      await at([
+        ...kubectl,
+        "label",
+        "namespace",
+        "default",
+        "balsa.dev/allow-external-names=true",
+      ]);
       assert.equal(await ask("http", 8080, "alias.example"), "hello\n");
       assert.equal(await ingress.stop(), 0);
     } finally {

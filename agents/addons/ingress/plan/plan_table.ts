@@ -1,22 +1,24 @@
-/**
- * PURE. Converts the Ingresses of this controller's classes to one routing table.
- * Source: networking/v1 types.go (v1.36) for classes; the annotation is older than the field.
- */
+/** PURE. Converts the Ingresses of this controller's classes to one routing table. */
 import { equalJson } from "../../../api/json_values.ts";
 import { ingresses as resource } from "../../../api/resources.ts";
 import type { Ingress, IngressClass } from "../../../api/types.ts";
 import { objectKey } from "../../../client/lister.ts";
 import { type GatewayHosts, type RoutingTable, tableOf } from "../routes.ts";
+import { isOurs } from "./classes.ts";
+import { withoutExternalNames } from "./external_names.ts";
 import { Canaries } from "./plan_canary.ts";
 import { planIngress, type Planned, routesOf } from "./plan_ingress.ts";
-import type { CertificateRef, Problem, SecretOf, StatusChange } from "./planned.ts";
+import {
+  type CertificateRef,
+  type Problem,
+  REFUSED_ANNOTATION,
+  type SecretOf,
+  type StatusChange,
+} from "./planned.ts";
 import { extendProtections, type ServiceOf } from "./protections.ts";
 
-/** Controller name of IngressClasses that are served here. */
-export const CONTROLLER = "balsa.dev/ingress";
-export const CLASS_NAME = "balsa";
-export const DEFAULT_CLASS = "ingressclass.kubernetes.io/is-default-class";
-const CLASS_ANNOTATION = "kubernetes.io/ingress.class";
+/** A message can quote a user's text. */
+const MAX_REFUSAL_LENGTH = 1_024;
 
 export interface TableInput {
   readonly ingresses: readonly Ingress[];
@@ -24,6 +26,8 @@ export interface TableInput {
   readonly secretOf: SecretOf;
   /** Absent = no Service has annotations. */
   readonly serviceOf?: ServiceOf;
+  /** As in `BackendContext`. */
+  readonly externalNamespaces?: ReadonlySet<string>;
   /** Plans that still hold, as few of many ingresses change at a time; absent = none do. */
   readonly known?: WeakMap<Ingress, Planned>;
   /** Addresses or names of the proxy in statuses. */
@@ -48,12 +52,14 @@ export interface OtherRoutes {
 const NO_OTHERS: OtherRoutes = { certificates: [], statuses: [] };
 
 export function planTable(
-  { addresses, classes, ingresses, known, secretOf, serviceOf = () => undefined }: TableInput,
+  input: TableInput,
   others: OtherRoutes = NO_OTHERS,
 ): PlannedTable {
+  const { addresses, classes, ingresses, known, secretOf, serviceOf = () => undefined } = input;
+  const context = { ...input, serviceOf };
   const ours = ingresses.filter((one) => isOurs(one, classes)).sort(byAge);
   const planned = extendProtections(
-    ours.map((one) => [one, planOnce(one, secretOf, known)]),
+    ours.map((one) => [one, withoutExternalNames(planOnce(one, secretOf, known), context)]),
     serviceOf,
   );
   const canaries = new Canaries();
@@ -73,7 +79,10 @@ export function planTable(
       ...others.certificates,
     ],
     served,
-    statuses: [...ours.flatMap((one) => statusOf(one, addresses)), ...others.statuses],
+    statuses: [
+      ...ours.flatMap((one) => statusOf(one, addresses, served.get(one)!)),
+      ...others.statuses,
+    ],
   };
 }
 
@@ -94,23 +103,25 @@ function planOnce(
   return planned;
 }
 
-function statusOf({ metadata, status }: Ingress, addresses: readonly string[]): StatusChange[] {
+function statusOf(
+  { metadata, status }: Ingress,
+  addresses: readonly string[],
+  problems: readonly Problem[],
+): StatusChange[] {
   const ingress = addresses.map((one) => /^[\d.]+$|:/.test(one) ? { ip: one } : { hostname: one });
-  if (equalJson(status?.loadBalancer?.ingress ?? [], ingress)) return [];
+  const refusal = problems.find(({ reason }) => reason === "Refused")?.message.slice(
+    0,
+    MAX_REFUSAL_LENGTH,
+  );
+  const isReported = metadata.annotations?.[REFUSED_ANNOTATION] === refusal;
+  if (isReported && equalJson(status?.loadBalancer?.ingress ?? [], ingress)) return [];
   const { name = "", namespace } = metadata;
-  return [{ resource, place: { namespace, name }, status: { loadBalancer: { ingress } } }];
-}
-
-/**
- * An Ingress without a class is served if it would get this default class today: it predates the
- * class.
- */
-export function isOurs({ metadata, spec }: Ingress, classes: readonly IngressClass[]): boolean {
-  if (metadata.deletionTimestamp !== undefined) return false;
-  const ours = classes.filter((one) => one.spec?.controller === CONTROLLER);
-  const name = spec.ingressClassName ?? metadata.annotations?.[CLASS_ANNOTATION];
-  if (name !== undefined) return ours.some((one) => one.metadata.name === name);
-  return ours.some((one) => one.metadata.annotations?.[DEFAULT_CLASS] === "true");
+  return [{
+    resource,
+    place: { namespace, name },
+    status: { loadBalancer: { ingress } },
+    ...!isReported && { annotations: { [REFUSED_ANNOTATION]: refusal ?? null } },
+  }];
 }
 
 /** If two have the same rule, the older one applies. */

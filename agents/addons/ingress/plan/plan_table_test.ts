@@ -3,7 +3,8 @@ import { Buffer } from "node:buffer";
 import type { Ingress, IngressClass, Secret } from "../../../api/types.ts";
 import { normalizePath } from "../paths.ts";
 import { exemptIfChallenge, findRoute } from "../routes.ts";
-import { isOurs, planTable } from "./plan_table.ts";
+import { isOurs } from "./classes.ts";
+import { planTable } from "./plan_table.ts";
 
 const CLASS = {
   metadata: { name: "balsa", annotations: {} },

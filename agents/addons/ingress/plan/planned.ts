@@ -3,6 +3,9 @@ import type { Resource } from "../../../api/resource.ts";
 import type { Secret } from "../../../api/types.ts";
 import type { ClientCheck } from "../routes.ts";
 
+/** Of an Ingress, which has no conditions: the first reason why a part of it is not served. */
+export const REFUSED_ANNOTATION = "balsa.dev/refused";
+
 /** For an event about the object. */
 export interface Problem {
   readonly reason: string;
@@ -29,4 +32,6 @@ export interface StatusChange {
   readonly resource: Resource;
   readonly place: { readonly namespace?: string; readonly name: string };
   readonly status: object;
+  /** Written with it; null removes one. */
+  readonly annotations?: Readonly<Record<string, string | null>>;
 }

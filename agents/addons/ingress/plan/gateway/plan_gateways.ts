@@ -37,7 +37,7 @@ import {
 import { ignoredOfRoute, refusalOfGateway } from "./support.ts";
 
 export interface GatewayInput
-  extends Omit<ListenerContext, "mayUse">, Pick<RouteContext, "serviceOf">, StatusContext {
+  extends Omit<ListenerContext, "mayUse">, Omit<RouteContext, "mayUse">, StatusContext {
   readonly classes: readonly GatewayClass[];
   readonly gateways: readonly Gateway[];
   readonly listenerSets: readonly ListenerSet[];

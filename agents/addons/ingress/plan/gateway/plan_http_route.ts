@@ -4,9 +4,9 @@
  */
 import { compileRegex } from "../../../../api/regex.ts";
 import { parseDuration } from "../../../../api/time.ts";
-import type { Service } from "../../../../api/types.ts";
 import { byteText, pathOfRule } from "../../paths.ts";
 import type { FieldMatch, PathMatch, Route, RoutePolicy, WeightedBackend } from "../../routes.ts";
+import { type BackendContext, externalNameRefusal } from "../external_names.ts";
 import { patternOf } from "../pattern.ts";
 import { planFilters } from "./plan_filters.ts";
 import type {
@@ -20,8 +20,7 @@ import type {
 } from "./types.ts";
 import { MAX_ATTEMPTS } from "./support.ts";
 
-export interface RouteContext {
-  readonly serviceOf: (namespace: string, name: string) => Service | undefined;
+export interface RouteContext extends BackendContext {
   readonly mayUse: MayUse;
 }
 
@@ -102,8 +101,9 @@ interface PlannedBackend {
 export function planBackend(
   ref: BackendRef,
   route: { readonly kind: RouteKind; readonly namespace: string },
-  { mayUse, serviceOf }: RouteContext,
+  context: RouteContext,
 ): PlannedBackend {
+  const { mayUse, serviceOf } = context;
   const from = route.namespace;
   const { group = "", kind = "Service", name, namespace = from, port = 0, weight = 1 } = ref;
   const fail = (reason: Unresolved["reason"], message: string): PlannedBackend => ({
@@ -114,6 +114,8 @@ export function planBackend(
   if (!mayUse(route, { kind, namespace, name })) {
     return fail("RefNotPermitted", `no ReferenceGrant lets ${from} use ${namespace}/${name}`);
   }
+  const refusal = externalNameRefusal(namespace, name, context);
+  if (refusal !== undefined) return fail("RefNotPermitted", refusal);
   const protocol = route.kind === "UDPRoute" ? "UDP" : "TCP";
   const found = serviceOf(namespace, name)?.spec.ports?.find((one) =>
     one.port === port && (one.protocol ?? "TCP") === protocol

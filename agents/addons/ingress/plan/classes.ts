@@ -1,0 +1,23 @@
+/**
+ * PURE. The classes of this controller, and their Ingresses.
+ * Source: networking/v1 types.go (v1.36); the annotation is older than the field.
+ */
+import type { Ingress, IngressClass } from "../../../api/types.ts";
+
+/** Controller name of IngressClasses that are served here. */
+export const CONTROLLER = "balsa.dev/ingress";
+export const CLASS_NAME = "balsa";
+export const DEFAULT_CLASS = "ingressclass.kubernetes.io/is-default-class";
+const CLASS_ANNOTATION = "kubernetes.io/ingress.class";
+
+/**
+ * An Ingress without a class is served if it would get this default class today: it predates the
+ * class.
+ */
+export function isOurs({ metadata, spec }: Ingress, classes: readonly IngressClass[]): boolean {
+  if (metadata.deletionTimestamp !== undefined) return false;
+  const ours = classes.filter((one) => one.spec?.controller === CONTROLLER);
+  const name = spec.ingressClassName ?? metadata.annotations?.[CLASS_ANNOTATION];
+  if (name !== undefined) return ours.some((one) => one.metadata.name === name);
+  return ours.some((one) => one.metadata.annotations?.[DEFAULT_CLASS] === "true");
+}

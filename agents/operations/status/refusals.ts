@@ -1,0 +1,69 @@
+/** The Ingresses, Gateways and routes that Balsa refuses to serve, for `balsa status`. */
+import { GATEWAY_RESOURCES, ROUTE_PLURALS } from "../../addons/ingress/plan/gateway/types.ts";
+import { CONTROLLER, isOurs } from "../../addons/ingress/plan/classes.ts";
+import { REFUSED_ANNOTATION } from "../../addons/ingress/plan/planned.ts";
+import type { Problem } from "../../api/diagnose.ts";
+import type { Condition, KubeObject } from "../../api/meta.ts";
+import type { Resource } from "../../api/resource.ts";
+import { ingressClasses, ingresses } from "../../api/resources.ts";
+import type { Ingress, IngressClass } from "../../api/types.ts";
+import type { Client } from "../../client/client.ts";
+
+/** Reasons of conditions that mean a restriction, and not a missing object. */
+const REASONS: readonly (string | undefined)[] = [
+  "AddressNotUsable",
+  "NotAllowedByListeners",
+  "RefNotPermitted",
+  "UnsupportedAddress",
+];
+
+/** A kind that is not installed has no objects; a server that fails is a problem of its own. */
+export async function observeRefusals(client: Client): Promise<readonly Problem[]> {
+  const list = <T extends KubeObject>(resource: Resource): Promise<readonly T[]> =>
+    client.list<T>(resource).then(({ items }) => items, () => []);
+  const ofRoutes = Object.values(ROUTE_PLURALS).map(async (plural) => {
+    const resource = GATEWAY_RESOURCES[plural];
+    return routeRefusals(resource.kind, await list(resource));
+  });
+  const { gatewayclasses, gateways } = GATEWAY_RESOURCES;
+  return [
+    ...ingressRefusals(await list(ingresses), await list(ingressClasses)),
+    ...gatewayRefusals(await list(gateways), await list(gatewayclasses)),
+    ...(await Promise.all(ofRoutes)).flat(),
+  ];
+}
+
+function ingressRefusals(all: readonly Ingress[], classes: readonly IngressClass[]): Problem[] {
+  return all.filter((one) => isOurs(one, classes)).flatMap((ingress) => {
+    const message = ingress.metadata.annotations?.[REFUSED_ANNOTATION];
+    return message === undefined ? [] : [refusal("Ingress", ingress, message)];
+  });
+}
+
+function gatewayRefusals(all: readonly KubeObject[], classes: readonly KubeObject[]): Problem[] {
+  const ours = classes.filter(({ spec }) => spec?.controllerName === CONTROLLER)
+    .map(({ metadata }) => metadata.name);
+  return all.filter(({ spec }) => ours.includes(spec?.gatewayClassName))
+    .flatMap((gateway) => refusalsIn("Gateway", gateway, gateway.status?.conditions ?? []));
+}
+
+function routeRefusals(kind: string, all: readonly KubeObject[]): Problem[] {
+  return all.flatMap((route) => {
+    const parents: readonly KubeObject["status"][] = route.status?.parents ?? [];
+    const ours = parents.filter(({ controllerName }) => controllerName === CONTROLLER);
+    return refusalsIn(kind, route, ours.flatMap(({ conditions = [] }) => conditions));
+  });
+}
+
+function refusalsIn(kind: string, object: KubeObject, conditions: readonly Condition[]): Problem[] {
+  const found = conditions.find(({ reason }) => REASONS.includes(reason));
+  return found === undefined ? [] : [refusal(kind, object, found.message || found.reason!)];
+}
+
+function refusal(kind: string, { metadata }: KubeObject, message: string): Problem {
+  const { name, namespace } = metadata;
+  return {
+    what: `${kind} ${namespace}/${name} is not fully served: ${message}`,
+    advice: `kubectl describe ${kind.toLowerCase()} ${name} -n ${namespace}`,
+  };
+}
