@@ -15,13 +15,22 @@ export type Backup = { readonly file: string; readonly revision: number } | stri
  * @param dataDir of a cluster, or of a store on its own
  * Errors: rejects with StartupError.
  */
-export function resetMember(
+export async function resetMember(
   dataDir: string,
   onDamage: (damage: Damage) => Promise<void>,
 ): ReturnType<typeof resetCluster> {
-  return inStore(
+  const file = (name: string) => join(dataDir, "pki", "etcd", name);
+  const tls = {
+    certFile: file("peer.crt"),
+    keyFile: file("peer.key"),
+    trustedCaFile: file("ca.crt"),
+    clientCertAuth: true,
+  };
+  // `balsa up` and a store on its own have no such files.
+  const peers = await Deno.stat(tls.certFile).then(() => ({ peerTls: tls }), () => ({}));
+  return await inStore(
     dataDir,
-    (dataDirectory) => resetCluster({ dataDirectory }, denoDeps(), onDamage),
+    (dataDirectory) => resetCluster({ dataDirectory, ...peers }, denoDeps(), onDamage),
   );
 }
 

@@ -18,9 +18,10 @@ const NOT_JOINT = { votersOutgoing: [], learnersNext: [], autoLeave: false } as 
 export class Membership {
   readonly #members = new Map<bigint, MemberRecord>();
   /** IDs are not reused, so that a removed member can't rejoin with its old log. */
-  readonly #removed = new Set<bigint>();
+  readonly #removed: Set<bigint>;
 
-  constructor(members: readonly MemberRecord[] = []) {
+  constructor(members: readonly MemberRecord[] = [], removed: readonly bigint[] = []) {
+    this.#removed = new Set(removed);
     for (const member of members) this.#members.set(member.id, member);
   }
 
@@ -35,6 +36,19 @@ export class Membership {
 
   isRemoved(id: bigint): boolean {
     return this.#removed.has(id);
+  }
+
+  /** Of the present and the removed members. */
+  allIds(): bigint[] {
+    return [...this.#members.keys(), ...this.#removed];
+  }
+
+  /** Follows the changes in a log, except removals: those might not be committed. */
+  include(entries: readonly Entry[]): void {
+    for (const { data, kind } of entries) {
+      const change = kind === "confChange" ? parseConfChange(data) : null;
+      if (change !== null && change.changes[0].type !== "remove") this.apply(change);
+    }
   }
 
   /** Follows an applied change. */
@@ -73,8 +87,7 @@ export class Membership {
     if (toIds(value.conf.votersOutgoing).length > 0) return null;
     const conf = { voters: toIds(value.conf.voters), learners: toIds(value.conf.learners) };
     const known = members.filter((member) => member !== null);
-    const membership = new Membership(known);
-    for (const id of toIds(value.removed)) membership.#removed.add(id);
+    const membership = new Membership(known, toIds(value.removed));
     return known.length === members.length ? { membership, conf } : null;
   }
 }

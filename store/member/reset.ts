@@ -11,6 +11,9 @@ import { isOfLaterRelease } from "../disk/wal_record.ts";
 import type { Disk } from "../interfaces.ts";
 import { DeltaMismatch } from "../mvcc/delta_txn.ts";
 import { StateMachine } from "../mvcc/state_machine.ts";
+import { tcpNetwork } from "../peer/tcp_peers.ts";
+import { parseDescription } from "./description.ts";
+import type { MemberRecord, Membership } from "./membership.ts";
 import { MemberError } from "./member_error.ts";
 import { bootstrap, type BootstrapParts, hasLog } from "./bootstrap.ts";
 import { type StoreOptions, validateConfig, withDefaults } from "./config.ts";
@@ -22,18 +25,19 @@ import { ValueReads } from "./value_reads.ts";
 const PARTS = ["log", "snapshots"];
 
 /**
- * @param options of the member as it will start again
+ * @param options of the member as it will start again; with `peerTls`, it calls the other members
  * @param onDamage is called before a reset of damaged data, and prevents it by rejecting; without
  *   it, such data is rejected
- * @returns the data of the member, and the directory that its old files were moved to
+ * @returns the data of the member, and the directory that its old files were moved to; null
+ *   if it is the only member and intact, which needs no reset
  * Errors: rejects with a message that names the directory; with a MemberError of the kind "data" if
- * nothing can be recovered.
+ * nothing can be recovered; or if the cluster does not need the reset for a quorum.
  */
 export async function resetCluster(
   options: StoreOptions,
   deps: StoreDeps,
   onDamage?: (damage: Damage) => Promise<void> | void,
-): Promise<Restored & { readonly previous: string }> {
+): Promise<Restored & { readonly previous: string } | null> {
   const config = withDefaults(options);
   const problems = validateConfig(config);
   if (problems.length > 0) throw new Error(`can't reset: ${problems.join("; ")}`);
@@ -50,18 +54,49 @@ export async function resetCluster(
     const machine = new StateMachine({ values: new ValueReads(files, deps.timer) });
     const newSalt = () => deps.random.nextInt(2 ** 32);
     const parts = { ...deps, config, machine, files, newSalt, joined: null };
-    const problem = await load(parts);
-    if (problem === null) return await replaceFiles(parts);
-    if (onDamage === undefined || isOfLaterRelease(problem)) {
-      throw new Error(`can't reset: ${problem}`);
+    const loaded = await load(parts);
+    if (typeof loaded !== "string") {
+      const isAlone = loaded.list().length === 1;
+      // A start does not read every file, and can use an older snapshot instead of a damaged one.
+      if (isAlone && salvage(deps.disk, dataDirectory).damage.findings.length === 0) return null;
+      await refuseQuorum(loaded, parts);
+      return await replaceFiles({ ...parts, removed: loaded.allIds() });
     }
-    const salvaged = salvage(deps.disk, dataDirectory);
-    await onDamage(salvaged.damage);
-    return await replaceFiles({ ...parts, machine: salvaged.machine, files: undefined });
+    if (onDamage === undefined || isOfLaterRelease(loaded)) {
+      throw new Error(`can't reset: ${loaded}`);
+    }
+    const { damage, machine: repaired, membership } = salvage(deps.disk, dataDirectory);
+    await refuseQuorum(membership, parts);
+    await onDamage(damage);
+    const removed = membership.allIds();
+    return await replaceFiles({ ...parts, machine: repaired, files: undefined, removed });
   } finally {
     files.close();
     release();
   }
+}
+
+/** Errors: rejects if the members that run have a quorum, or would have one with this member. */
+async function refuseQuorum(
+  membership: Membership,
+  { config, network = tcpNetwork, timer }: StoreDeps & Pick<BootstrapParts, "config">,
+): Promise<void> {
+  const call = async ({ id, name, peerUrls }: MemberRecord) => {
+    const bytes = await network.describe(peerUrls, config.peerTls, timer);
+    const other = bytes === null ? null : parseDescription(bytes);
+    return other?.id === id ? [{ name, isLeading: other.isLeading }] : [];
+  };
+  const voters = membership.list().filter(({ isLearner }) => !isLearner);
+  const running = (await Promise.all(voters.map(call))).flat();
+  if (running.length === 0) return;
+  // A leader shows a quorum also if the members have changed since this one stopped.
+  if (2 * (running.length + 1) <= voters.length && !running.some((one) => one.isLeading)) return;
+  const names = running.map(({ name }) => name).sort().join(", ");
+  throw new Error(
+    `other members of this cluster are running (${names}), so a reset would split it; start this ` +
+      "member again, or replace it if its data is damaged. If they have no quorum even then, " +
+      "reset one of them",
+  );
 }
 
 function hasData(disk: Disk, dataDirectory: string): boolean {
@@ -75,14 +110,16 @@ function hasData(disk: Disk, dataDirectory: string): boolean {
     (names.includes("snapshots") && listSnapshots(disk, `${dataDirectory}/snapshots`).length > 0);
 }
 
-/** Loads the data as a start does. @returns the problem if it is damaged */
-async function load(parts: BootstrapParts): Promise<string | null> {
+/** Loads the data as a start does. @returns its members, or the problem if it is damaged */
+async function load(parts: BootstrapParts): Promise<Membership | string> {
   try {
     const old = await bootstrap(parts);
     if (old.kind === "refused") return old.problem;
     old.parts.wal.close();
-    applyEntries(parts.machine, old.parts.initial.entries);
-    return null;
+    const { initial: { entries }, membership } = old.parts;
+    applyEntries(parts.machine, entries);
+    membership.include(entries);
+    return membership;
   } catch (error) {
     const isDamage = error instanceof DeltaMismatch || (error as { code?: string }).code === "EIO";
     if (!isDamage) throw error;
@@ -91,7 +128,9 @@ async function load(parts: BootstrapParts): Promise<string | null> {
 }
 
 /** Writes the state machine as a new cluster, and moves the old files away. */
-async function replaceFiles(parts: BootstrapParts): ReturnType<typeof resetCluster> {
+async function replaceFiles(
+  parts: BootstrapParts,
+): Promise<Restored & { readonly previous: string }> {
   const { config, disk, machine, timer } = parts;
   const { dataDirectory } = config;
   beginNewHistory(machine, timer.wallNow());

@@ -15,6 +15,7 @@ import { decodeDeleteRange, decodePut, decodeTxn } from "../mvcc/request_codec.t
 import { StateMachine } from "../mvcc/state_machine.ts";
 import type { Entry } from "../raft/types.ts";
 import { MemberError } from "./member_error.ts";
+import { Membership } from "./membership.ts";
 import { ENTRY_HEADER_BYTES } from "./proposals.ts";
 
 /** More than an entry can have made obsolete, so compactions keep pace. */
@@ -40,25 +41,29 @@ export interface Damage {
 export function salvage(
   disk: Disk,
   dataDirectory: string,
-): { readonly machine: StateMachine; readonly damage: Damage } {
+): { readonly machine: StateMachine; readonly membership: Membership; readonly damage: Damage } {
   const findings: string[] = [];
   const report = (finding: string) => void findings.push(finding);
   const machine = new StateMachine();
   const directory = `${dataDirectory}/snapshots`;
   const snapshots = listSnapshots(disk, directory);
-  const snapshot = snapshots.find((marker) => load({ disk, machine, report }, directory, marker));
-  if (snapshot === undefined) {
+  const loaded = snapshots.values()
+    .map((marker) => load({ disk, machine, report }, directory, marker))
+    .find((one) => one !== null);
+  if (loaded === undefined) {
     const problem = findings.join("; ") || `${directory} has none`;
     throw new MemberError("data", `can't reset: the log needs a snapshot file, but ${problem}`);
   }
+  const { membership, snapshot } = loaded;
   const log = readDamagedLog(disk, `${dataDirectory}/log`, snapshot, report);
+  membership.include([...log.kept, ...log.dropped]);
   const applied = applyEntries(machine, log.kept, report);
   const dropped = [...log.kept.slice(applied), ...log.dropped];
   const isWhole = !log.hasGap && dropped.length === 0 &&
     snapshot.index + applied >= snapshots[0].index;
   const loss = isWhole ? null : listWrites(dropped);
   const { keyCount } = machine.size();
-  return { machine, damage: { findings, revision: machine.revision, keyCount, loss } };
+  return { machine, membership, damage: { findings, revision: machine.revision, keyCount, loss } };
 }
 
 /**
@@ -87,7 +92,7 @@ function batchOf({ data, kind }: Entry): Uint8Array {
   return data.subarray(kind === "confChange" ? data.length : ENTRY_HEADER_BYTES);
 }
 
-/** @returns false if the file can't be used; the state machine is then unchanged */
+/** @returns null if the file can't be used; the state machine is then unchanged */
 function load(
   { disk, machine, report }: {
     readonly disk: Disk;
@@ -96,27 +101,28 @@ function load(
   },
   directory: string,
   marker: SnapshotMarker,
-): boolean {
+): { readonly snapshot: SnapshotMarker; readonly membership: Membership } | null {
   const path = `${directory}/${snapshotName(marker)}`;
   const writer = machine.openRestore();
-  let [offset, hasHead] = [0, false];
+  let offset = 0;
+  let membership: Membership | null = null;
   for (const part of readDamagedFile(disk, path)) {
     if (part.kind === "unreadable") break;
     if (part.kind === "corrected") {
       report(describeCorrection(path, part.offset));
       continue;
     }
-    if (!hasHead) {
+    if (membership === null) {
       const head = decodeHead(part.payload);
-      hasHead = typeof head !== "string" && snapshotName(head) === snapshotName(marker);
-      if (!hasHead) break;
+      if (typeof head === "string" || snapshotName(head) !== snapshotName(marker)) break;
+      membership = Membership.decode(head.membership)?.membership ?? new Membership();
     } else if (writer.push(part.payload) !== undefined) break;
     offset = part.next;
   }
   // The stream has an end of its own.
-  if (writer.finish() === undefined) return true;
+  if (writer.finish() === undefined) return { snapshot: marker, membership: membership! };
   report(`${path} is damaged at offset ${offset}`);
-  return false;
+  return null;
 }
 
 function listWrites(entries: readonly Entry[]): NonNullable<Damage["loss"]> {

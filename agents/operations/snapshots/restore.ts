@@ -20,6 +20,7 @@ const REPLACED = "before-restore";
 const OUTDATED = [
   "cluster-id",
   "config",
+  "datastore.json",
   "history",
   "kubeconfig",
   "manifests",

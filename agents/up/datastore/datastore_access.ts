@@ -11,22 +11,32 @@ import { type DatastoreTlsFlags, readDatastoreTls } from "./datastore_tls.ts";
 /** Contains paths of keys, which are not copied. */
 const FILE = "datastore.json";
 
-type SharedDatastore = DatastoreTlsFlags & { readonly datastoreEndpoint: readonly string[] };
+export interface SharedDatastore extends DatastoreTlsFlags {
+  readonly datastoreEndpoint: readonly string[];
+  /** UID of the cluster's namespace `kube-system`; earlier releases did not record it. */
+  readonly clusterUid?: string;
+}
 
-/** Records the server's datastore at its start. */
-export async function noteDatastore(dataDir: string, flags: SharedDatastore): Promise<void> {
-  const path = join(dataDir, FILE);
-  if (flags.datastoreEndpoint.length === 0) {
-    return void await Deno.remove(path).catch(nullIfMissing);
-  }
-  const whole = (file: string | null) => file === null ? null : resolve(file);
+/** Records the external datastore with which a server has started. */
+export async function noteDatastore(
+  { dataDir, ...flags }: Partial<SharedDatastore> & { readonly dataDir: string },
+  clusterUid: string | undefined,
+): Promise<void> {
+  const whole = (file?: string | null) => file ? resolve(file) : null;
   const noted: SharedDatastore = {
-    datastoreEndpoint: flags.datastoreEndpoint,
+    datastoreEndpoint: flags.datastoreEndpoint ?? [],
     datastoreCafile: whole(flags.datastoreCafile),
     datastoreCertfile: whole(flags.datastoreCertfile),
     datastoreKeyfile: whole(flags.datastoreKeyfile),
+    clusterUid,
   };
-  await writeSecret(path, JSON.stringify(noted));
+  await writeSecret(join(dataDir, FILE), JSON.stringify(noted));
+}
+
+/** @returns null if the server uses its built-in store */
+export async function notedDatastore(dataDir: string): Promise<SharedDatastore | null> {
+  const text = await Deno.readTextFile(join(dataDir, FILE)).catch(nullIfMissing);
+  return text === null ? null : JSON.parse(text);
 }
 
 /**
@@ -34,8 +44,7 @@ export async function noteDatastore(dataDir: string, flags: SharedDatastore): Pr
  * Errors: rejects with StartupError.
  */
 export async function sharedDatastore(dataDir: string): Promise<RemoteStoreConfig | null> {
-  const text = await Deno.readTextFile(join(dataDir, FILE)).catch(nullIfMissing);
-  if (text === null) return null;
-  const noted = JSON.parse(text) as SharedDatastore;
+  const noted = await notedDatastore(dataDir);
+  if (noted === null) return null;
   return { endpoints: noted.datastoreEndpoint, tls: await readDatastoreTls(noted) };
 }

@@ -3,6 +3,7 @@ import { resolve } from "node:path";
 import type { Duplex } from "node:stream";
 import { nodeUser } from "../../api/component_users.ts";
 import { isSimulated } from "../../api/diagnose.ts";
+import { LOCAL_NODE } from "../../api/kinds/pod/local_programs.ts";
 import type { KubeObject, UserInfo } from "../../api/meta.ts";
 import { nodes as nodeResource } from "../../api/resources.ts";
 import type { Pod } from "../../api/types.ts";
@@ -75,8 +76,10 @@ export async function startNodes(
     component === "kubelet" ? context.clientAs(nodeUser(name)) : context.clientOf(component);
   const user = { root, name, client: clientOf("kubelet"), log: context.log };
   const search = await findRuntime(config.cri, user);
-  // Simulated nodes would take the pods of a real node whose runtime is only stopped.
-  const isReal = search.kind === "found" ||
+  const { items } = await context.clientOf("hollow-nodes").list(nodeResource, {});
+  // Simulated nodes would complete the Jobs of a real cluster without running them.
+  const real = items.find(isRealNode);
+  const isReal = search.kind === "found" || real !== undefined ||
     config.cri.kind === "auto" && await recordedSocket(root) !== null;
   const nodes = config.hollow.nodes ?? (isReal ? 0 : HOLLOW_WITHOUT_RUNTIME);
   const played = await readKwokObjects(config.hollow.stageFiles, context.clock);
@@ -93,7 +96,12 @@ export async function startNodes(
     const machine = await startMachine(search, { config, name, root }, { ...context, clientOf });
     stops.push(...machine.parts.map(({ stop }) => stop));
     details.push(...machine.details);
-  } else details.push(...search.reasons);
+  } else {
+    details.push(...search.reasons);
+    if (real !== undefined && config.hollow.nodes === null) {
+      details.push(`none are simulated, because the node ${real.metadata.name} is real`);
+    }
+  }
   let names: readonly string[] = [];
   if (countNodes(hollow) > 0 || hollow.replacesKwok) {
     const fleet = await startHollow(hollow, context);
@@ -105,7 +113,6 @@ export async function startNodes(
     const named = `${length} simulated (hollow) node${length === 1 ? "" : "s"}`;
     if (length > 0) details.push(`${named}: pods become Running, no container starts`);
   }
-  const { items } = await context.clientOf("hollow-nodes").list(nodeResource, {});
   const warning = describeOmitted(items, names);
   if (warning !== null) context.log("warn", warning);
   return {
@@ -116,6 +123,12 @@ export async function startNodes(
       await Promise.all(stops.map((stop) => stop()));
     },
   };
+}
+
+/** PURE. True if a kubelet with a container runtime has registered it. */
+export function isRealNode(node: KubeObject): boolean {
+  return /^.+:\/\//.test(node.status?.nodeInfo?.containerRuntimeVersion ?? "") &&
+    !isSimulated(node) && !isKwokNode(node) && node.metadata.name !== LOCAL_NODE;
 }
 
 /**

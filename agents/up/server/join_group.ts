@@ -11,6 +11,7 @@ import { openEtcdPki } from "../../apiserver/auth/ca.ts";
 import { createHttpsClient } from "../../client/https.ts";
 import { StartupError } from "../../machine/startup_error.ts";
 import { recordStore } from "../datastore/store_presence.ts";
+import { readRemoteCluster, refuseOtherRange } from "../datastore/stored_cluster.ts";
 import { fetchAuthority } from "./authority.ts";
 import { peerUrlOf } from "./group_store.ts";
 import { type JoinToken, readJoinToken } from "./join_token.ts";
@@ -25,6 +26,8 @@ export interface JoinRequest {
   readonly server: string;
   readonly token: string;
   readonly dataDir: string;
+  readonly name: string;
+  readonly serviceCidr: string;
   readonly host: string;
   readonly peerPort: number;
 }
@@ -66,7 +69,16 @@ export async function joinGroup(request: JoinRequest): Promise<readonly ClusterM
   const ports = denoDeps({ logLevel: "error" });
   const members = listOf(await askGroup(remote, { kind: "list" }, ports));
   const peerUrls = [peerUrlOf(request)];
+  // A server that stops after it was added would count for the quorum.
+  refuseOtherRange(await readRemoteCluster(remote), request.serviceCidr);
   const former = members.find((one) => one.peerUrls.join() === peerUrls.join());
+  const namesake = members.find((one) => one.name === request.name && one !== former);
+  if (namesake !== undefined) {
+    throw new StartupError(
+      `the cluster has a server ${request.name} at ${namesake.peerUrls.join()}`,
+      `set another --node-name; if that server is lost, run balsa member remove ${request.name}`,
+    );
+  }
   if (former !== undefined) {
     // The directory is empty, so the previous member has lost its data. A member that never started
     // can start now.

@@ -14,7 +14,7 @@ export interface Joining {
   readonly token: string;
 }
 
-/** File in an agent's data directory with the digest of its last successful joining. */
+/** File in a data directory with the digest of its last successful joining. */
 export const JOINED_FILE = "joined-with";
 
 export const NOT_JOINED = "this machine has not joined a cluster yet";

@@ -13,8 +13,10 @@ import { keptAddress, watchAddress } from "../machine_address.ts";
 import type { RunningCluster } from "../progress.ts";
 import { serverAddress } from "../server_address.ts";
 import { refuseLostStore } from "../datastore/store_presence.ts";
+import type { GroupConfig } from "./group_store.ts";
 import { joinGroup } from "./join_group.ts";
 import { type JoinFlags, readJoining } from "./joining.ts";
+import { noteJoining, refuseOtherCluster } from "./other_cluster.ts";
 import { joinSharedDatastore } from "./shared_datastore.ts";
 import { makeDataDirectory } from "../files/data_directory.ts";
 
@@ -75,20 +77,23 @@ async function bringUpAt(
     peerPort,
     clientPort,
   };
-  const joins = await joinOnce(config, host);
+  const joins = await joinOnce(config, group);
   return await bringUp({ ...config, candidate, group: { ...group, joins } }, print);
 }
 
-/**
- * A machine with the cluster's data is already a member, even if its flags for joining are still
- * set.
- */
+/** A machine with the cluster's data is already a member, even if its flags for joining are set. */
 async function joinOnce(
   config: ServerConfig,
-  host: string,
+  own: Pick<GroupConfig, "host" | "name" | "peerPort">,
 ): Promise<readonly ClusterMember[] | null> {
-  const { dataDir, peerPort } = config;
+  const { dataDir, settings: { serviceCidr } } = config;
   const canJoin = config.server !== null || config.token !== null || config.tokenFile !== null;
-  if (await refuseLostStore(dataDir, { canJoin, isServer: true }) !== "join") return null;
-  return await joinGroup({ ...await readJoining(config), dataDir, host, peerPort });
+  if (await refuseLostStore(dataDir, { canJoin, isServer: true }) === "join") {
+    const joining = await readJoining(config);
+    const members = await joinGroup({ ...joining, ...own, dataDir, serviceCidr });
+    await noteJoining(dataDir, joining);
+    return members;
+  }
+  await refuseOtherCluster(config, own);
+  return null;
 }

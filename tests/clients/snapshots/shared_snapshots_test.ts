@@ -8,6 +8,7 @@ import { ManualClock } from "../../../agents/machine/manual_clock.ts";
 import { parseSnapshotName } from "../../../agents/operations/snapshots/plan_snapshots.ts";
 import { startSnapshots } from "../../../agents/operations/snapshots/schedule.ts";
 import { freePort } from "../../free_port.ts";
+import { changeRandomBit } from "../../support/changed_bit.ts";
 import { balsa, makeDataDir, startCluster } from "../../system/cluster.ts";
 import { checkStop, systemTest } from "../../system/tools.ts";
 
@@ -168,8 +169,9 @@ systemTest("a reset server no longer uses the id that it recorded before", [], a
   const dataDir = await makeDataDir();
   const options = { dataDirectory: join(dataDir, "store") };
   await (await openServedStore(options, [], denoDeps({ logLevel: "error" }))).store.close();
+  changeRandomBit(options.dataDirectory, 0);
   await Deno.writeTextFile(join(dataDir, "cluster-id"), "aa\n");
-  assert.equal((await balsa("member", "reset", "-d", dataDir)).code, 0);
+  assert.equal((await balsa("member", "reset", "--repair", "-d", dataDir)).code, 0);
   assert.notEqual(await knownCluster(dataDir), "aa");
   await Deno.remove(dataDir, { recursive: true });
 });

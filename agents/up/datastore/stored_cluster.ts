@@ -1,0 +1,62 @@
+/** Compares the flags of a start with the cluster in its store, before anything is written. */
+import { denoDeps, openRemoteStore, type RemoteStoreConfig } from "../../../store/client.ts";
+import type { Store } from "../../../store/mod.ts";
+import type { KubeObject } from "../../api/meta.ts";
+import type { Resource } from "../../api/resource.ts";
+import { namespaces, serviceCidrs } from "../../api/resources.ts";
+import { decodeStoredValue } from "../../api/stored_value.ts";
+import { encodeKey, encodePrefixEnd, storagePrefix } from "../../apiserver/registry.ts";
+import { StartupError } from "../../machine/startup_error.ts";
+import { unansweredDatastore } from "./remote_datastore.ts";
+
+/** Values that are encrypted count as unknown. */
+export interface StoredCluster {
+  /** Of the namespace `kube-system`, which can't be deleted. */
+  readonly uid: string | undefined;
+  /** The ranges of each ServiceCIDR, by its name. */
+  readonly serviceRanges: ReadonlyMap<string, string>;
+}
+
+/**
+ * @returns null if the store has no cluster
+ * Errors: rejects with StartupError if the store can't be read: it must not count as empty.
+ */
+export async function readStoredCluster(store: Store): Promise<StoredCluster | null> {
+  const read = async (resource: Resource, name = ""): Promise<(KubeObject | null)[]> => {
+    const key = storagePrefix(resource) + name;
+    const end = name === "" ? { rangeEnd: encodePrefixEnd(key) } : {};
+    const found = await store.range({ kind: "range", key: encodeKey(key), ...end });
+    if (found.kind === "range") return found.kvs.map(({ value }) => decodeStoredValue(value));
+    const problem = `can't read ${key} in the store: ${found.kind}`;
+    throw new StartupError(problem, "check that it has a quorum and permits that, and start again");
+  };
+  const [system] = await read(namespaces, "kube-system");
+  if (system === undefined) return null;
+  const ranges = (await read(serviceCidrs)).filter((one) => one !== null);
+  return {
+    uid: system?.metadata.uid,
+    serviceRanges: new Map(ranges.map(({ metadata, spec }) => [metadata.name!, `${spec.cidrs}`])),
+  };
+}
+
+/** As `readStoredCluster`. */
+export async function readRemoteCluster(config: RemoteStoreConfig): Promise<StoredCluster | null> {
+  const store = await openRemoteStore(config, denoDeps({ logLevel: "error" }));
+  if (!("put" in store)) throw unansweredDatastore(config, store);
+  return await readStoredCluster(store).finally(() => store.close());
+}
+
+/**
+ * A cluster can add IPv6 to its range, or move to that of another ServiceCIDR.
+ * Errors: throws StartupError for any other range.
+ */
+export function refuseOtherRange(cluster: StoredCluster | null, configured: string): void {
+  const stored = cluster?.serviceRanges.get("kubernetes");
+  if (stored === undefined || configured.startsWith(`${stored},`)) return;
+  if (cluster!.serviceRanges.values().some((range) => range === configured)) return;
+  throw new StartupError(
+    `the Services of this cluster have the range ${stored}, not ${configured}`,
+    `set --service-cluster-ip-range ${stored}; to use another range, first create a ServiceCIDR ` +
+      "with it",
+  );
+}

@@ -1,0 +1,74 @@
+/**
+ * Compares `--server` and `--token` with the data of a server that already has a cluster. A start
+ * never depends on that token: it expires, and the other servers can be down.
+ */
+import { join } from "node:path";
+import { pemBlocks } from "../../../store/base/tls/pem.ts";
+import { askMembers, denoDeps } from "../../../store/client.ts";
+import { openEtcdPki, writeSecret } from "../../apiserver/auth/ca.ts";
+import { stderrLog } from "../../machine/log.ts";
+import { StartupError } from "../../machine/startup_error.ts";
+import { nullIfMissing } from "../../machine/text_file.ts";
+import { hashCertificate } from "./authority.ts";
+import { type GroupConfig, peerUrlOf } from "./group_store.ts";
+import { fetchServerKeys } from "./join_group.ts";
+import { parseJoinToken } from "./join_token.ts";
+import { digestOf, JOINED_FILE, type JoinFlags, type Joining, readJoining } from "./joining.ts";
+import type { ServerKeys } from "./server_keys.ts";
+
+const MEMBERS_MILLIS = 3_000;
+
+type OwnMember = Pick<GroupConfig, "host" | "name" | "peerPort">;
+
+/** Later starts with the same flags don't call the other server. */
+export function noteJoining(dataDir: string, joining: Joining): Promise<void> {
+  return writeSecret(join(dataDir, JOINED_FILE), digestOf(joining));
+}
+
+/**
+ * @param own null = the servers share a datastore
+ * Errors: rejects with StartupError if the token's cluster does not have this server.
+ */
+export async function refuseOtherCluster(
+  { dataDir, ...flags }: JoinFlags & { readonly dataDir: string },
+  own: OwnMember | null,
+): Promise<void> {
+  const read = (name: string) => Deno.readTextFile(join(dataDir, name)).catch(nullIfMissing);
+  // The token's file can be deleted after the first start.
+  const joining = await readJoining(flags).catch(() => null);
+  if (joining === null || await read(JOINED_FILE) === digestOf(joining)) return;
+  const keys = await fetchServerKeys(joining).catch((error: Error) => error);
+  if (keys instanceof Error) {
+    const known = pemBlocks(await read("pki/ca.crt") ?? "", "certificate").map(hashCertificate);
+    // After a rotation of the CA, the cluster's own tokens have an unknown one too.
+    if (known.includes(parseJoinToken(joining.token)?.caHash ?? "")) return;
+    const text = "the token is not used; this server continues with the cluster of its data";
+    return stderrLog("warn")("warn", text, { reason: keys.message });
+  }
+  // Unlike the CA, this key is never rotated.
+  const hasSameKeys = keys.files["sa.key"] === await read("pki/sa.key");
+  if (hasSameKeys && (own === null || await mightHave(keys, own, dataDir))) {
+    return await noteJoining(dataDir, joining);
+  }
+  throw new StartupError(
+    `${dataDir} has the data of another cluster than the one at ${joining.server}`,
+    "to join that one, move this directory away; to keep this one, remove --server and --token",
+  );
+}
+
+/** A cluster keeps its keys through a reset or a restore, but not its members. */
+async function mightHave(
+  { endpoints }: ServerKeys,
+  own: OwnMember,
+  dataDir: string,
+): Promise<boolean> {
+  if (endpoints.length === 0) return false;
+  const { ca, client } = await openEtcdPki(join(dataDir, "pki", "etcd"), Date.now(), [own.host]);
+  const tls = { ca: ca.certificate, cert: client.certificate, key: client.key };
+  const remote = { endpoints, tls, requestTimeoutMillis: MEMBERS_MILLIS };
+  const response = await askMembers(remote, { kind: "list" }, denoDeps({ logLevel: "error" }));
+  return response.kind !== "members" ||
+    response.members.some(({ name, peerUrls }) =>
+      name === own.name || peerUrls.includes(peerUrlOf(own))
+    );
+}

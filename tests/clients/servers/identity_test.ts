@@ -1,0 +1,139 @@
+/** Tests of commands and flags that contradict a cluster's data, and of the valid ones like them. */
+import assert from "node:assert/strict";
+import { join } from "node:path";
+import { nodes, serviceCidrs } from "../../../agents/api/resources.ts";
+import { changeRandomBit } from "../../support/changed_bit.ts";
+import { balsa, clientOf, HOLLOW, makeDataDir, startCluster } from "../../system/cluster.ts";
+import { ServerGroup, type TestServer } from "../../system/servers/group.ts";
+import { assertHolds, Writer } from "../../system/servers/writer.ts";
+import { startAlone, withDirectory } from "../../system/store/member_process.ts";
+import { systemTest } from "../../system/tools.ts";
+import { freePort } from "../../free_port.ts";
+
+const RANGE = "--service-cluster-ip-range";
+
+async function joinFlags(group: ServerGroup, server: TestServer): Promise<string[]> {
+  return (await group.run(server, "token", "create", "--role", "server")).trim().split(" ").slice(
+    2,
+  );
+}
+
+async function write(server: TestServer) {
+  const writer = new Writer(server);
+  await writer.more(3);
+  return await writer.stop();
+}
+
+systemTest("a reset needs the loss of the quorum, and stops the former servers", [], async () => {
+  const group = await ServerGroup.create();
+  try {
+    const one = await group.start("one");
+    const flags = await joinFlags(group, one);
+    const two = await group.start("two", ...flags);
+    const three = await group.start("three", ...flags);
+    const written = await write(one);
+    const refuseReset = async ({ dataDir }: TestServer, running: string) => {
+      const { code, stderr } = await balsa("member", "reset", "--repair", "--data-dir", dataDir);
+      assert.equal(code, 1);
+      assert.match(stderr, RegExp(`are running \\(${running}\\).*; nothing was changed`));
+    };
+    await group.stop(one);
+    await refuseReset(one, "three, two");
+    await three.kill();
+    changeRandomBit(join(three.dataDir, "store"), 0);
+    await refuseReset(three, "two");
+    await two.kill();
+    await group.run(one, "member", "reset");
+    const successor = await group.start("one");
+    await assertHolds(successor, written);
+    await assert.rejects(group.start("two", ...flags), /was removed from the cluster.* a reset/);
+    const later = await joinFlags(group, successor);
+    await assert.rejects(group.start("two", ...later), /has the data of another cluster than/);
+    await Deno.remove(two.dataDir, { recursive: true });
+    await assertHolds(await group.start("two", ...later), written);
+  } finally {
+    await group.close();
+  }
+});
+
+systemTest(
+  "a server joins only with its own name, the cluster's range and no data",
+  [],
+  async () => {
+    const group = await ServerGroup.create();
+    try {
+      const range = [RANGE, "10.88.0.0/16"];
+      const one = await group.start("one", ...range);
+      const flags = await joinFlags(group, one);
+      await assert.rejects(group.start("two", ...flags), /have the range 10.88.0.0\/16, not 10.96/);
+      await assert.rejects(
+        group.start("two", ...flags, ...range, "--node-name", "one"),
+        /the cluster has a server one at https:.*--node-name/,
+      );
+      assert.equal((await group.run(one, "member", "list")).trim().split("\n").length, 2);
+      const stranger = await group.start("stranger");
+      await group.stop(stranger);
+      assert.match(
+        await group.run(stranger, "member", "reset"),
+        /only server.*nothing was changed/,
+      );
+      await assert.rejects(group.start("stranger", ...flags), /has the data of another cluster/);
+      await group.start("two", ...flags, ...range);
+      const three = await group.start("three", ...flags, ...range);
+      await group.stop(three);
+      await group.start("three", ...await joinFlags(group, one), ...range);
+    } finally {
+      await group.close();
+    }
+  },
+);
+
+systemTest(
+  "a server starts only on the datastore that has its cluster",
+  ["etcd-3.5"],
+  () =>
+    withDirectory(async (directory) => {
+      const etcd = await startAlone("etcd-3.5", join(directory, "own"));
+      const otherEtcd = await startAlone("etcd-3.5", join(directory, "other"));
+      const [own, other] = [etcd, otherEtcd].map(({ url }) => ["--datastore-endpoint", url]);
+      const group = await ServerGroup.create();
+      try {
+        const one = await group.start("one", ...own);
+        const [written, flags] = [await write(one), await joinFlags(group, one)];
+        await assert.rejects(group.start("two", ...other, ...flags), /the datastore is empty/);
+        await group.stop(one);
+        await assert.rejects(group.start("one"), RegExp(`; set ${own.join(" ")};`));
+        await assert.rejects(group.start("one", ...other), /but the datastore is empty/);
+        await group.stop(await group.start("built-in"));
+        await assert.rejects(group.start("built-in", ...other), /its data in the built-in store/);
+        await group.stop(await group.start("stranger", ...other));
+        await assert.rejects(group.start("one", ...other), /the datastore contains another one/);
+        await assertHolds(await group.start("one", ...own), written);
+      } finally {
+        await group.close();
+        await Promise.all([etcd.stop(), otherEtcd.stop()]);
+      }
+    }),
+);
+
+systemTest("balsa up keeps its range, and simulates no nodes beside a real one", [], async () => {
+  const dataDir = await makeDataDir();
+  const port = freePort();
+  const up = (...flags: string[]) => startCluster({ dataDir, port, flags: [...HOLLOW, ...flags] });
+  const first = await up(RANGE, "10.88.0.0/16", "--hollow-nodes", "0");
+  const client = await clientOf(first);
+  try {
+    const status = { nodeInfo: { containerRuntimeVersion: "containerd://2.1.0" } };
+    await client.create(nodes, { metadata: { name: "machine" }, status });
+    const spec = { cidrs: ["10.89.0.0/16"] };
+    await client.create(serviceCidrs, { metadata: { name: "next" }, spec });
+  } finally {
+    client.close();
+    await first.stop();
+  }
+  await assert.rejects(up(), /; set --service-cluster-ip-range 10.88.0.0\/16; /);
+  const second = await up(RANGE, "10.89.0.0/16");
+  await second.stop();
+  assert.match(second.printed(), / nodes +none are simulated, because the node machine is real/);
+  await Deno.remove(dataDir, { recursive: true });
+});
