@@ -5,14 +5,14 @@ import { escapeConsole } from "../store/base/process_output.ts";
 import { type ExitCode, formatHelp } from "./commands/command.ts";
 import { describeFailure } from "./commands/failure.ts";
 import { formatCommands, OVERVIEW } from "./commands/help.ts";
-import { ALIASES, COMMANDS, INTERNAL } from "./commands/list.ts";
+import { COMMANDS, INTERNAL } from "./commands/list.ts";
 import { denoProblem, PINNED_DENO, requireLinux } from "./machine/platform.ts";
 
 const HELP: readonly (string | undefined)[] = ["help", "--help", "-h"];
-const ACCEPTED = { ...COMMANDS, ...ALIASES, ...INTERNAL };
+const ACCEPTED = { ...COMMANDS, ...INTERNAL };
 /** First words of the commands that usually need neither a key nor a TLS connection. */
 const RARELY_TLS = [
-  ...["simulate", "compare", "replay", "trace", "experiment", "evaluate"],
+  ...["simulate", "trace", "experiment"],
   ...["completion", "config", "envtest", "version"],
   ...["cleanup", "connect-paths", "install", "uninstall"],
 ];

@@ -54,7 +54,7 @@ const sections = {
   },
   "Traces": {
     "trace": WORKLOAD_FLAGS.trace,
-    "sample part": WORKLOAD_FLAGS["sample part"],
+    "sample": WORKLOAD_FLAGS.sample,
     "period": WORKLOAD_FLAGS.period,
     "machines": WORKLOAD_FLAGS.machines,
     "nodes": [file, "", "nodes of a trace: CSV as in Alibaba's openb trace"],

@@ -47,7 +47,7 @@ export const command = defineCommand({
         "scheduler configuration, if the scheduler has one (KubeSchedulerConfiguration file)",
       ],
       "policy": [file, "", "include the filter and score of this policy, if the scheduler runs it"],
-      ...outputFlag("json", "html"),
+      ...outputFlag("json"),
     },
   },
   async run(flags, operands) {

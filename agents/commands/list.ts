@@ -316,17 +316,3 @@ export const INTERNAL: CommandList = {
     load: async () => ({ command: (await import("./internal.ts")).connectPaths }),
   },
 };
-
-/** Names that the help and shell completion don't show; `summary` is the equivalent command. */
-export const ALIASES: CommandList = {
-  compare: {
-    summary: "simulate --all-metrics --seeds 42..46 --moved 3",
-    load: async () => ({ command: (await import("./simulate.ts")).compare }),
-  },
-  replay: {
-    summary: "simulate --recording FILE",
-    load: async () => ({ command: (await import("./simulate.ts")).replay }),
-  },
-  fit: { ...COMMANDS["advise fit"], summary: "advise fit" },
-  evaluate: { ...COMMANDS["experiment score"], summary: "experiment score" },
-};

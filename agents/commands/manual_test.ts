@@ -13,7 +13,7 @@ import {
 } from "../../store/base/flags/flag_table.ts";
 import { SERVER_SECTIONS } from "../../store/server_flags.ts";
 import { formatHelp } from "./command.ts";
-import { ALIASES, COMMANDS } from "./list.ts";
+import { COMMANDS } from "./list.ts";
 
 const PAGE = join(import.meta.dirname!, "README.md");
 const GOLDEN = join(import.meta.dirname!, "../../tests/golden/flags.txt");
@@ -36,9 +36,6 @@ function formatLists(): string {
     row(`\`${[name, ...command.operands].join(" ")}\``, summary)
   );
   const aliases = new Set([
-    ...Object.entries(ALIASES).map(([name, { summary }]) =>
-      row(`\`balsa ${name}\``, `\`balsa ${summary}\``, "")
-    ),
     ...commands.flatMap(({ flags }) => flags).flatMap(({ names: [name, ...others] }) =>
       others.filter((alias) => alias.length > 1)
         .map((alias) => row(`\`--${alias}\``, `\`--${name}\``, onlyIn(name, alias)))

@@ -10,7 +10,6 @@ import {
   TIME_FLAGS,
   WINDOW_FLAG,
 } from "../flags/experiment_flags.ts";
-import type { SimulateOptions } from "../lab/simulation/command.ts";
 import { defineCommand, type ExitCode } from "./command.ts";
 import {
   checkWorkloadFlags,
@@ -55,15 +54,14 @@ function check(flags: FlagValues<typeof sections>): string[] {
   ];
 }
 
-async function run(
-  flags: FlagValues<typeof EXPERIMENT_FLAGS> & Pick<SimulateOptions, "demand" | "source">,
-): Promise<ExitCode> {
+async function run(flags: FlagValues<typeof sections>): Promise<ExitCode> {
   const { simulate } = await import("../lab/simulation/command.ts");
   const { filesIn } = await import("../lab/simulation/report/write_results.ts");
   const command = ["balsa", ...Deno.args].join(" ");
   return await simulate({
     ...flags,
     ...flags.out !== null && filesIn(flags.out, flags),
+    source: sourceOf(flags, flags.speed)!,
     moved: flags.moved || null,
     seeds: flags.seeds.flat(),
     command,
@@ -80,39 +78,5 @@ export const command = defineCommand({
     "  balsa simulate --recording monday.cbor --seeds 42..46 --all-metrics --moved 3",
   sections,
   check,
-  run: (flags) => run({ ...flags, source: sourceOf(flags, flags.speed)! }),
-});
-
-const { seeds } = EXPERIMENT_FLAGS.Experiment;
-const { moved } = EXPERIMENT_FLAGS.Results;
-
-export const compare = defineCommand({
-  description: "An alias of balsa simulate --all-metrics --seeds 42..46 --moved 3.",
-  sections: {
-    ...sections,
-    "Experiment": { ...sections.Experiment, "seeds": [seeds[0], "42..46", seeds[2]] },
-    "Results": { ...sections.Results, "moved": [moved[0], "3", moved[2]] },
-  },
-  check: (flags) => [
-    ...check(flags),
-    ...flags.policies.length < 2 && flags.parameters.length === 0
-      ? ["--policy names one; a comparison needs two or more"]
-      : [],
-  ],
-  run: (flags) =>
-    run({
-      ...flags,
-      // Controllers generate other pod names in each run.
-      moved: flags.controllers ? 0 : flags.moved,
-      source: sourceOf(flags, flags.speed)!,
-      isFull: true,
-    }),
-});
-
-export const replay = defineCommand({
-  description: "An alias of balsa simulate --recording FILE.",
-  operands: ["FILE"],
-  sections: { "Workload": SPEED_FLAG, ...EXPERIMENT_FLAGS },
-  run: ({ speed, ...flags }, [file]) =>
-    run({ ...flags, demand: null, source: { kind: "recording", file, speed } }),
+  run,
 });

@@ -24,7 +24,7 @@ export const WORKLOAD_FLAGS = {
     "Azure packing 2020, Google 2019, Philly, Helios, Acme, the Standard Workload Format (.swf), " +
     "Slurm's sacct, Batsim, scheduler_perf; plain, gzip or zstd",
   ],
-  "sample part": [percent, "100", "use this % of the trace's nodes and pods, chosen at random"],
+  "sample": [percent, "100", "use this % of the trace's nodes and pods, chosen at random"],
   "period": [
     optional(single("DAY..DAY", parsePeriod)),
     "",
@@ -56,7 +56,7 @@ export const WORKLOAD_FLAGS = {
 } as const;
 
 export const CONTROLLERS_FLAGS = {
-  "with-controllers controllers": [
+  "with-controllers": [
     boolean,
     "false",
     "run the objects of --manifests, --cluster or --snapshot on the API server and controllers of " +

@@ -26,8 +26,8 @@ const SEEDS = Array.from({ length: 30 }, (_, at) => at + 1);
 const DEFAULT = POLICIES.find(({ name }) => name === "default")!;
 
 const ROWS: readonly [name: string, unit: string, metric: string, (run: RunResult) => number][] = [
-  ["waiting time, mean", "s", "latency_mean_s", (run) => run.waitingSeconds.mean],
-  ["waiting time, p99", "s", "latency_p99_s", (run) => run.waitingSeconds.p99],
+  ["waiting time, mean", "s", "waiting_mean_seconds", (run) => run.waitingSeconds.mean],
+  ["waiting time, p99", "s", "waiting_p99_seconds", (run) => run.waitingSeconds.p99],
   ["GPUs allocated", "%", "gpu_allocated_percent", (run) => 100 * run.means.gpuAllocated],
   ["CPU allocated", "%", "cpu_allocated_percent", (run) => 100 * run.means.cpuAllocated],
   ["nodes used", "nodes", "nodes_used", (run) => run.means.nodesUsed],

@@ -50,7 +50,12 @@ Deno.test("a ratio is the median of the pairs, and uncertain if each side wins o
 
 Deno.test("no wait is compared with that of a peer that violates the workload", () => {
   const run = (Scheduler: string, cost: number, violations: number) => {
-    const data = { latency_mean_ms: cost, scheduler_peak_mib: cost, violations, unbound_pods: 0 };
+    const data = {
+      latency_mean_ms: cost,
+      scheduler_peak_mib: cost,
+      violations,
+      unschedulable_pods: 0,
+    };
     return row("Gangs", "pods/s", data, { Scheduler, Server: "Balsa" });
   };
   const runs = [run("balsa", 2, 0), run("a", 1, 0), run("b", 1, 64)];
@@ -82,7 +87,7 @@ Deno.test("a latency at the peer's half load is compared with the peer's at that
 
 Deno.test("violations can be losses, and so can a scheduler's rate on Balsa's server", () => {
   const run = (Scheduler: string, Server: string, Average: number, violations: number) =>
-    row("Burst", "pods/s", { Average, violations, unbound_pods: 0 }, { Scheduler, Server });
+    row("Burst", "pods/s", { Average, violations, unschedulable_pods: 0 }, { Scheduler, Server });
   const runs = [run("balsa", "Balsa", 9, 1), run("a", "Balsa", 1, 0), run("a", "other", 2, 0)];
   assert.deepEqual(lossesIn("schedulers", ...runs), [
     ["schedulers: Burst, beside a", 0],
@@ -91,8 +96,8 @@ Deno.test("violations can be losses, and so can a scheduler's rate on Balsa's se
 });
 
 Deno.test("a scheduler is a peer only in a workload whose pods it has all bound", () => {
-  const run = (Scheduler: string, Average: number, unbound_pods: number) =>
-    row("Burst/5Nodes", "pods/s", { Average, unbound_pods }, { Scheduler, Server: "Balsa" });
+  const run = (Scheduler: string, Average: number, unschedulable_pods: number) =>
+    row("Burst/5Nodes", "pods/s", { Average, unschedulable_pods }, { Scheduler, Server: "Balsa" });
   assert.deepEqual(lossesIn("schedulers", run("balsa", 1, 0), run("a", 2, 0), run("b", 9, 1)), [
     ["schedulers, **rate**: Burst, beside a", 0.5],
   ]);

@@ -27,7 +27,7 @@ function nameOf({ labels: { Name } }: DataItem): string {
 
 /** False if a run has failed, or ended with waiting pods. */
 export function isComplete({ data, samples }: DataItem): boolean {
-  return (samples?.unbound_pods ?? [data.unbound_pods]).every((pods) => pods === 0);
+  return (samples?.unschedulable_pods ?? [data.unschedulable_pods]).every((pods) => pods === 0);
 }
 
 /** Of the worst run: a median would hide a rare one. */

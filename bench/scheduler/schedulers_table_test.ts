@@ -7,7 +7,12 @@ import { formatSchedulers } from "./schedulers_table.ts";
 const FIGURES = {
   latency_mean_ms: 1,
   ...{ latency_p99_ms: 1, scheduler_cpu_micros: 1, scheduler_peak_mib: 1, requests_per_pod: 1 },
-  ...{ violations: 0, control_plane_percent: 1, control_plane_cpu_micros: 1, unbound_pods: 0 },
+  ...{
+    violations: 0,
+    control_plane_percent: 1,
+    control_plane_cpu_micros: 1,
+    unschedulable_pods: 0,
+  },
 };
 
 /** @param speeds of each workload on Balsa and on kube-apiserver; null = failed */
@@ -44,5 +49,5 @@ Deno.test("schedulers: a median hides neither a violation nor an unbound pod of 
     return formatSchedulers([{ ...medians, unit: "pods/s", labels }]);
   };
   assert.match(tableWith({ violations: 7 }), /\| 2\.0 \(1\.0–3\.0\) \|.*\| 7 \|/);
-  assert.match(tableWith({ unbound_pods: 1 }), /incomplete/);
+  assert.match(tableWith({ unschedulable_pods: 1 }), /incomplete/);
 });

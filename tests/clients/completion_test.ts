@@ -9,7 +9,7 @@ const OFFERS: readonly (readonly [typed: string, offered: string])[] = [
   ["balsa contr", "controller-manager"],
   ["balsa up --data-d", "--data-dir"],
   ["balsa up --cri a", "auto"],
-  ["balsa explain --output h", "html"],
+  ["balsa explain --output j", "json"],
   ["balsa snapshot res", "restore"],
   ["balsa snapshot save --data-d", "--data-dir"],
   ["balsa up --scheduler-config FOLDER/sch", "scheduler.yaml"],

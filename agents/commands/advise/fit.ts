@@ -1,5 +1,5 @@
 /** `balsa advise fit -f FILE`: whether pods would fit into the cluster as it is. */
-import { boolean, path, repeatable } from "../../../store/base/flags/flag_types.ts";
+import { path, repeatable } from "../../../store/base/flags/flag_types.ts";
 import { outputFlag } from "../../flags/types.ts";
 import { fitCommand } from "../../lab/advise/command.ts";
 import { defineCommand } from "../command.ts";
@@ -20,7 +20,6 @@ export const command = defineCommand({
         "manifests: a file, a directory, or - for standard input; repeatable",
         "files",
       ],
-      "estimate": [boolean, "false", "deprecated, and has no effect: a fork gives every verdict"],
       ...NAMESPACE_FLAG,
       ...outputFlag("json"),
     },

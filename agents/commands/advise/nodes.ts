@@ -1,6 +1,5 @@
 /** `balsa advise nodes`. */
 import {
-  boolean,
   choice,
   file,
   integer,
@@ -40,7 +39,6 @@ export const command = defineCommand({
         "keep room for autoscalers (at their maxima), rollouts, or the loss of a node or zone",
         "reserves",
       ],
-      "estimate": [boolean, "false", "deprecated, and has no effect: a fork gives every verdict"],
       ...OUTPUT_FLAG,
     },
   },

@@ -14,7 +14,6 @@ import type { ResilienceAdvice } from "./resilience/resilience.ts";
 type Flags = SourceFlags & {
   readonly output: ReportFormat;
   readonly namespace?: string | null;
-  readonly estimate?: boolean;
 };
 
 interface ManifestFlags {
@@ -129,7 +128,6 @@ async function send<T>(
   topic: Topic,
   questionOf: (namespace: string) => unknown,
 ): Promise<T> {
-  if (flags.estimate) console.error(`balsa advise ${topic}: --estimate has no effect; omit it`);
   const { source, namespace } = await findSource(flags);
   const question = questionOf(flags.namespace ?? namespace);
   if (source.kind === "fork") return await source.ask<T>(topic, question);

@@ -11,7 +11,6 @@ import {
   sampleOf,
   type Threshold,
 } from "./report/gate.ts";
-import { resolveAlias } from "./report/metrics.ts";
 import { METHOD, type Results } from "./report/results.ts";
 import { parseSaved, type SavedResults } from "./saved_results.ts";
 
@@ -43,9 +42,7 @@ export async function chooseGate(
   setup: Setup,
   warn: (text: string) => void,
 ): Promise<Gate | null> {
-  const { baseline, check, tolerance } = flags;
-  const metrics = flags.metrics.map(resolveAlias);
-  const thresholds = flags.thresholds.map((it) => ({ ...it, metric: resolveAlias(it.metric) }));
+  const { baseline, check, metrics, thresholds, tolerance } = flags;
   if (!check && baseline === null && thresholds.length === 0) return null;
   const named = [
     ...metrics.map((name) => ["--metric", name] as const),

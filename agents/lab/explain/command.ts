@@ -19,7 +19,6 @@ import { findCluster } from "../sources/source.ts";
 import type { ExplainTarget } from "./cluster.ts";
 import { type ExplainedPolicy, type Explanation, withPolicy } from "./explanation.ts";
 import { findExplanation, type RunningConfig, runningConfig } from "./find_explanation.ts";
-import { formatHtml } from "./format_html.ts";
 import { formatTable } from "./format_table.ts";
 
 export type ExplainResult =
@@ -29,7 +28,6 @@ export type ExplainResult =
 const FORMATS = {
   text: formatTable,
   json: (explanation: Explanation) => `${JSON.stringify(explanation, null, 2)}\n`,
-  html: formatHtml,
 } as const;
 
 export type ExplainFormat = keyof typeof FORMATS;

@@ -80,8 +80,6 @@ Deno.test("a pod group is scheduled in its current state, with a result for ever
   assert.match(apart, /3 must start together in one rack; .*\n.* would not start\./);
   assert.match(apart, /\nb +- +no feasible placements found/);
 
-  const html = await tell(roomy, "a", { format: "html" });
-  assert.match(html, /<h2>The pod group, if it were scheduled now<\/h2>/);
   const { context } = JSON.parse(await tell(roomy, "a", { format: "json" }));
   assert.deepEqual([context.group.missing, context.group.members.length], [3, 3]);
 });

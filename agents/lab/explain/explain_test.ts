@@ -113,18 +113,6 @@ Deno.test("JSON contains every node, plugin and score", async () => {
   assert.equal(account.winner, first.nodeName);
 });
 
-Deno.test("HTML is a page without external resources, and text of the cluster is escaped", async () => {
-  const html = await textOf("giant", "html");
-  assert.match(html, /^<!doctype html>/);
-  assert.doesNotMatch(html, /src=|href=|<script/);
-  assert.match(html, /What would make it fit/);
-  assert.match(
-    html,
-    /<td class="no">✗ node\(s\) had untolerated taint\(s\) \(k&lt;b&gt;:NoSchedule\)/,
-  );
-  assert.match(html, /<td class="yes">✓<\/td>/);
-});
-
 Deno.test("every list is read in pages at the requested revision", async () => {
   asked.length = 0;
   assert.match(await textOf("web", "text", "17"), /revision 17/);

@@ -15,7 +15,7 @@ import {
   summaryOf,
 } from "./explanation.ts";
 
-/** Number of nodes in the table; JSON and HTML contain all. */
+/** Number of nodes in the table; JSON contains all. */
 const SHOWN_NODES = 20;
 
 function section(title: string, header: string[], rows: readonly string[][]): string[] {
@@ -23,7 +23,7 @@ function section(title: string, header: string[], rows: readonly string[][]): st
 }
 
 function rest(hidden: number): string[] {
-  return hidden > 0 ? [`… and ${hidden} more; --output json or html shows all`] : [];
+  return hidden > 0 ? [`… and ${hidden} more; --output json shows all`] : [];
 }
 
 function scoreLines(feasible: readonly NodeAccount[]): string[] {

@@ -146,8 +146,6 @@ export interface ReserveAdvice {
 }
 
 export interface NodesAdvice {
-  /** For clients of earlier releases. */
-  readonly isEstimate: false;
   readonly removals: readonly Removal[];
   /** Nodes that can be removed together, in order; all are cordoned first. */
   readonly steps: readonly RemovalStep[];

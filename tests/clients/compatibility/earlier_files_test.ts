@@ -49,7 +49,15 @@ async function simulationsResume(at: At, release: string): Promise<void> {
 
 async function recordingsReplay(at: At, recorded: number): Promise<void> {
   for (const [name, pods] of [["recording.cbor", recorded], ["sample.cbor", 30]] as const) {
-    await balsaOk("replay", at(name), "--policy", "default", "--json", at("replay.json"));
+    await balsaOk(
+      "simulate",
+      "--recording",
+      at(name),
+      "--policy",
+      "default",
+      "--json",
+      at("replay.json"),
+    );
     const { runs } = JSON.parse(await Deno.readTextFile(at("replay.json")));
     assert.deepEqual([runs[0].pods, runs[0].unschedulable], [pods, 0]);
   }

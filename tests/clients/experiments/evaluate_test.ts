@@ -8,10 +8,16 @@ import { projectRoot } from "../../source_tree.ts";
 import { BALSA, balsa, run } from "../../system/cluster.ts";
 import { balsaOk, withExperiment, writeFiles } from "../../system/experiments/small_experiment.ts";
 
-Deno.test("evaluate prints the mean that simulate finds, and keeps held-out workloads apart", () =>
+Deno.test("experiment score prints the mean that simulate finds, and keeps held-out workloads apart", () =>
   withExperiment(async (directory) => {
     const at = (path: string) => join(directory, path);
-    const command = ["evaluate", at("policies/mine.ts"), "--experiment", at("experiment.yaml")];
+    const command = [
+      "experiment",
+      "score",
+      at("policies/mine.ts"),
+      "--experiment",
+      at("experiment.yaml"),
+    ];
     const training: Evaluation = JSON.parse(await balsaOk(...command, "--baseline", "fgd"));
     await balsaOk(
       ...[
@@ -58,7 +64,8 @@ Deno.test("a policy that exceeds a limit gives JSON with the reason, and exit co
     for (const [policy, limit, reason] of cases) {
       const experiment = ["--experiment", join(directory, "experiment.yaml")];
       const { code, stdout } = await balsa(
-        "evaluate",
+        "experiment",
+        "score",
         join(directory, policy),
         ...experiment,
         limit,
@@ -117,7 +124,7 @@ Deno.test("the example of a search writes the policy that it evaluated", () =>
         "-A",
         "--no-config",
         // The released path, which forwards to `examples`.
-        join(projectRoot(), "agents/simulation/examples/search_weights.ts"),
+        join(projectRoot(), "agents/lab/examples/search_weights.ts"),
         "0",
         best,
         ...BALSA.command,

@@ -202,7 +202,7 @@ systemTest(
   () =>
     withExperiment(async (directory) => {
       // The released path, which forwards to `agents/lab/examples/`.
-      const agent = join(projectRoot(), "agents/simulation/examples/agent.py");
+      const agent = join(projectRoot(), "agents/lab/examples/agent.py");
       const environment = ["experiment", "env", "--experiment", join(directory, "experiment.yaml")];
       // Without -S, packages of the machine could be imported.
       const { code, stdout, stderr } = await run("/usr/bin/python3", [

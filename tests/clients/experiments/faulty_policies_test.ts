@@ -47,9 +47,16 @@ Deno.test("each run has a fresh policy, whose messages stay out of the results",
       JSON.parse(it).result.samples.at(-1).allocatedPercent
     );
     const flags = [...workloadFlags(directory), "--seeds", "1..2"];
-    const { score } = JSON.parse(await balsaOk("evaluate", at("state.ts"), ...flags));
+    const { score } = JSON.parse(await balsaOk("experiment", "score", at("state.ts"), ...flags));
     assert.equal(score, (first + second) / 2);
-    const compared = await balsaOk("compare", ...flags, "--policy", `fgd,${at("state.ts")}`);
+    const compared = await balsaOk(
+      "simulate",
+      "--all-metrics",
+      "--moved=3",
+      ...flags,
+      "--policy",
+      `fgd,${at("state.ts")}`,
+    );
     assert.doesNotMatch(compared, /loaded|scoring/);
   }));
 
@@ -92,7 +99,15 @@ Deno.test("one seed gives no interval and no test", () =>
       /^a,gpu_allocated_percent,random,[\d.]+,,,100,[-\d.]+,,,[-\d.]+,{5}$/m,
     );
     const { baseline: { difference: { mean, low, high } } } = JSON.parse(
-      await balsaOk("evaluate", "random", "--experiment", at("one.yaml"), "--baseline", "fgd"),
+      await balsaOk(
+        "experiment",
+        "score",
+        "random",
+        "--experiment",
+        at("one.yaml"),
+        "--baseline",
+        "fgd",
+      ),
     );
     assert.deepEqual([typeof mean, low, high], ["number", null, null]);
   }));

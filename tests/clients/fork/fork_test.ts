@@ -137,8 +137,7 @@ systemTest(
         const applied = await call(`advise apply -f ${file}`);
         assert.equal(applied.code, 1, applied.stderr);
         assert.match(applied.stdout, /Deployment default\/web +stalled[^]*Insufficient cpu/);
-        const fit = await call(`advise fit -f ${file} --estimate`);
-        assert.match(fit.stderr, /--estimate has no effect/);
+        const fit = await call(`advise fit -f ${file}`);
         assert.match(
           fit.stdout,
           /^Deployment web: 0 of 6 fit\n[^]*note: .*could not be read/,

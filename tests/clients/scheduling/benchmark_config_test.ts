@@ -67,7 +67,7 @@ systemTest(
       const { code, runs, stderr, stdout } = await benchmark(directory, "--config", config);
       assert.equal(code, 0, stderr);
       for (const { metrics: it } of runs) {
-        assert.deepEqual([it.unbound_pods, it.violations, it.preemptions], [0, 0, 0], stderr);
+        assert.deepEqual([it.unschedulable_pods, it.violations, it.preemptions], [0, 0, 0], stderr);
       }
       assert.match(stdout, /^Events\/small, .* 3 pods bound/m);
       assert.equal(runs[0].metrics.nodes_used, 1);

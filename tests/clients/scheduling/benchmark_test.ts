@@ -27,7 +27,7 @@ systemTest(
       const { code, out, runs, stderr } = await benchmark(directory, ...flags, ...kubeScheduler());
       assert.equal(code, 0, stderr);
       for (const { metrics } of runs) {
-        assert.equal(metrics.unbound_pods, 0);
+        assert.equal(metrics.unschedulable_pods, 0);
         assert(metrics.latency_p99_ms >= 3000, "the second gang waits for the first");
         assert(metrics.requests_per_pod >= 1 && metrics.scheduler_peak_mib > 10, stderr);
         assert(metrics.control_plane_percent > 0 && metrics.binding_server_micros > 0, stderr);
@@ -123,7 +123,7 @@ systemTest(
       assert.equal(code, 0, stderr);
       assert.match(stderr, /1 pods request a share of a GPU, and get a whole one/);
       assert.match(stderr, /warning: trace, balsa: 2 of 3 pods were bound, and no more for 5 s/);
-      assert.equal(metrics.unbound_pods, 1);
+      assert.equal(metrics.unschedulable_pods, 1);
       assert(metrics.latency_p99_ms > 1000 && metrics.gpu_allocated_percent > 0, stderr);
       const check = await run("sh", ["-c", 'cd "$0" && sha256sum --quiet --check SHA256SUMS', out]);
       assert.equal(check.code, 0, check.stdout);
@@ -245,7 +245,7 @@ systemTest(
           ...["--kubeconfig", write(directory, "config", text), "--context", "real"],
         );
         assert.equal(code, 0, stderr);
-        assert.equal(runs[0].metrics.unbound_pods, 0);
+        assert.equal(runs[0].metrics.unschedulable_pods, 0);
       } finally {
         await real.stop();
       }

@@ -82,7 +82,7 @@ for (let seed = 1; seed <= scaled(10); seed++) {
           trace(directory, 2, rows.flat()),
           policy,
         );
-        assert(metrics.latency_mean_s > 300, "the jobs queue");
+        assert(metrics.waiting_mean_seconds > 300, "the jobs queue");
       }),
   );
 }
@@ -131,7 +131,7 @@ systemTest(
       const flags = [...trace(directory, 1, rows), "--load", "4", "--estimates", "1..4"];
       flags.push("--quotas", write(directory, "quotas.csv", "tenant,cpus\nred,2\n"));
       const metrics = await assertAsSimulated(directory, flags, "fifo");
-      assert(metrics.latency_mean_s > 10, "b waits for the quota");
+      assert(metrics.waiting_mean_seconds > 10, "b waits for the quota");
     }),
 );
 
@@ -204,7 +204,9 @@ systemTest(
         ...["--time", "virtual", "--check", "--scheduler", schedulers.join()],
       );
       assert.deepEqual(
-        runs.map(({ metrics: it }) => [it.latency_mean_s, it.unbound_pods, it.violations]),
+        runs.map((
+          { metrics: it },
+        ) => [it.waiting_mean_seconds, it.unschedulable_pods, it.violations]),
         [[445, 0, 1], [0, 0, 1], [0, 3, 0]],
       );
       assert.match(stdout, /split \(invalid\) +blind \(invalid\) +small \(incomplete\)/);

@@ -54,7 +54,7 @@ systemTest("virtual time replays more than a year, to the second", ["kube-schedu
   ];
   const gpuDays = trace.reduce((sum, [gpus, , days]) => sum + gpus * days, 0);
   for (const { metrics } of await replay(trace)) {
-    assert.equal(metrics.unbound_pods, 0);
+    assert.equal(metrics.unschedulable_pods, 0);
     assert.equal(metrics.gpu_allocated_percent.toFixed(2), (100 * gpuDays / (2 * 500)).toFixed(2));
   }
 });

@@ -47,7 +47,7 @@ systemTest(
         assert.doesNotMatch(stdout, /^forged/m, args.join(" "));
         if (args.includes("json")) JSON.parse(stdout);
       }
-      const { stderr } = await balsa("replay", TEXT);
+      const { stderr } = await balsa("simulate", "--recording", TEXT);
       assert.match(stderr, /x\\u001b\[2J/);
       assert.doesNotMatch(stderr + cluster.printed(), CONTROL);
     }),

@@ -71,7 +71,6 @@ export async function adviseNodes(fork: Fork, question: NodesQuestion = {}): Pro
   const budgetsOf = budgetFinder(await read<PodDisruptionBudget>(rows.disruptionBudgets));
   const notesOf = (at: number) => known.idleNeeds(order.slice(0, at + 1)).map(({ note }) => note);
   const advice = {
-    isEstimate: false as const,
     removals,
     steps: steps.map((step, at) => stepOf(step, budgetsOf, notesOf(at))),
     reserve,

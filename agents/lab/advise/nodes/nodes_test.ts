@@ -14,7 +14,6 @@ import * as rows from "../../../api/resources.ts";
 import { Fork } from "../../fork/fork.ts";
 import { objectsOf } from "../../fork/image.ts";
 import { toOrigin } from "../../fork/origin/import_objects.ts";
-import { advise } from "../../fork/serving/routes.ts";
 import { adviseNodes } from "./nodes.ts";
 import { parsePrices, priceOf } from "./prices.ts";
 
@@ -218,9 +217,3 @@ Deno.test("labels and the control plane's static pods keep nodes, and equal reas
     await assert.rejects(adviseNodes(fork, { keep: ["pool=none"] }), /has no node pool=none/);
   });
 });
-
-Deno.test("a question for an estimate gets the verdicts of the fork", () =>
-  withFork([node("a", 4), node("b", 4), startingOn("a")], async (fork) => {
-    await fork.advance(10_000);
-    assert.deepEqual(await advise(fork, "nodes", { estimate: true }), await adviseNodes(fork));
-  }));

@@ -19,7 +19,7 @@ export interface Metric {
 
 type Row = readonly [Metric["name"], Metric["title"], Metric["better"], string, Metric["of"]];
 
-/** Flags and saved results can have these names, and files repeat the metrics under them. */
+/** Saved results can have these names. */
 const ALIASES: ReadonlyMap<string, string> = new Map([
   ["latency_mean_s", "waiting_mean_seconds"],
   ["latency_p50_s", "waiting_p50_seconds"],
@@ -29,13 +29,6 @@ const ALIASES: ReadonlyMap<string, string> = new Map([
 
 export function resolveAlias(name: string): string {
   return ALIASES.get(name) ?? name;
-}
-
-export function withAliases(metrics: readonly Metric[]): Metric[] {
-  const repeated = [...ALIASES].flatMap(([alias, name]) =>
-    metrics.filter((it) => it.name === name).map((it) => ({ ...it, name: alias }))
-  );
-  return [...metrics, ...repeated];
 }
 
 /** See `Figure`. */

@@ -9,7 +9,7 @@ import { meanOf } from "../../simulation/statistics.ts";
 import { compareSeries, comparisonTable, requestTable } from "./comparison.ts";
 import { figuresOf } from "./figures.ts";
 import type { Finding } from "./gate.ts";
-import { type Metric, metricsOf, throughputOf, waitedMicrosOf, withAliases } from "./metrics.ts";
+import { type Metric, metricsOf, throughputOf, waitedMicrosOf } from "./metrics.ts";
 import { fileNameOf, type Results, type Series, seriesOf } from "./results.ts";
 import { warningsOf } from "./warnings.ts";
 
@@ -35,7 +35,7 @@ const paragraph = (text: string) => `<p>${escapeXml(text)}</p>`;
 /** @param gate absent = there was none */
 export function reportOf(results: Results, gate?: readonly Finding[]): Report {
   const metrics = metricsOf(results.time);
-  const files = dataFilesOf(results, withAliases(metrics), gate);
+  const files = dataFilesOf(results, metrics, gate);
   const [sections, summaries, warnings]: string[][] = [[], [], []];
   for (const { name, parameters, assumptions, threshold = 0 } of results.workloads) {
     const all = seriesOf(results, name);

@@ -74,7 +74,7 @@ Deno.test("the metrics of a run follow from its measurements", () => {
   const { files } = reportOf(resultsOf({ a: [measured(2)] }));
   assert.deepEqual(JSON.parse(files.get("results.json")!).runs[0].metrics, {
     ...{ pods_per_second: 50, latency_mean_ms: 1010, latency_p50_ms: 1000, latency_p99_ms: 1980 },
-    ...{ unbound_pods: 0, requests_per_pod: 1.1, conflicts_per_pod: 0.1 },
+    ...{ requests_per_pod: 1.1, conflicts_per_pod: 0.1 },
     ...{
       scheduler_cpu_micros: 7500,
       scheduler_cpu_seconds: null,
@@ -284,22 +284,20 @@ Deno.test("the progress line has the time of the last binding, and the pods that
   );
 });
 
-Deno.test("metrics have the names of simulations, and aliases in flags and baselines", async () => {
+Deno.test("metrics have the names of simulations, also those of an older baseline", async () => {
   const inVirtualTime = (seconds: number): Results => ({
     ...resultsOf({ a: runsOf(seconds) }),
     time: "virtual",
   });
   const saved = JSON.parse(reportOf(inVirtualTime(2)).files.get("results.json")!);
-  const { latency_mean_s, waiting_mean_seconds } = saved.runs[0].metrics;
-  assert.deepEqual([latency_mean_s, waiting_mean_seconds], [1.01, 1.01]);
-  saved.runs[0].metrics = { latency_mean_s, unbound_pods: 0 };
+  assert.equal(saved.runs[0].metrics.waiting_mean_seconds, 1.01);
+  saved.runs[0].metrics = { latency_mean_s: 1.01, unbound_pods: 0 };
   const baseline = ownFile("results.json", JSON.stringify(saved));
-  for (const metric of ["waiting_mean_seconds", "latency_mean_s"]) {
-    const thresholds = [{ metric, isMinimum: false, value: 1.1 }];
-    for (const flags of [{ thresholds }, { baseline, metrics: [metric] }]) {
-      assert.deepEqual(await gateOf(inVirtualTime(2), flags), ["passed"]);
-      assert.deepEqual(await gateOf(inVirtualTime(3), flags), ["failed"]);
-    }
+  const metric = "waiting_mean_seconds";
+  const thresholds = [{ metric, isMinimum: false, value: 1.1 }];
+  for (const flags of [{ thresholds }, { baseline, metrics: [metric] }]) {
+    assert.deepEqual(await gateOf(inVirtualTime(2), flags), ["passed"]);
+    assert.deepEqual(await gateOf(inVirtualTime(3), flags), ["failed"]);
   }
 });
 

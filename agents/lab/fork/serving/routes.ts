@@ -54,8 +54,6 @@ const QUESTIONS = {
     keep: z.array(z.string()).default([]),
     headroomPercent: z.number().min(0).max(99).default(0),
     reserves: z.array(z.enum(RESERVES)).default([]),
-    /** Of earlier releases; it has no effect. */
-    estimate: z.boolean().default(false),
   }),
   start: z.strictObject({
     kind: z.enum(["Pod", "Job"]).nullable().default(null),

@@ -1,4 +1,4 @@
-/** A workload as a recording: every trace can be kept in a small file that `replay` reads. */
+/** A workload as a recording: every trace can be kept in a small file that `--trace` reads. */
 import type { PodSpecRow } from "../../../../scheduler/mod.ts";
 import type { Workload } from "../workload.ts";
 import type { RecordedEvent } from "./format.ts";
