@@ -9,6 +9,7 @@ import {
   wrapLine,
 } from "../../store/base/flags/flag_table.ts";
 import { CONFIG_FLAGS, type Configuration, readConfiguration } from "./configuration.ts";
+import { installedFlags } from "./installed_flags.ts";
 
 const NOTHING_CONFIGURED: Configuration = { values: new Map(), problems: [] };
 
@@ -23,7 +24,7 @@ interface Definition<Sections extends FlagSections> {
   readonly sections: Sections;
   /**
    * Values of flags from other sources; default: configuration file and environment as in
-   * CONFIG_FLAGS.
+   * CONFIG_FLAGS, or the installed server's settings for a command with `-d`.
    */
   readonly configuration?: (args: readonly string[]) => Promise<Configuration>;
   /** @returns problems of flags in combination */
@@ -62,7 +63,8 @@ export function defineCommand<const Sections extends FlagSections>(
   definition: Definition<Sections>,
 ): Command {
   const { description, sections, operands = [], check = () => [], run } = definition;
-  const { configuration = () => Promise.resolve(NOTHING_CONFIGURED) } = definition;
+  const usesCluster = Object.values<FlagTable>(sections).some((table) => "data-dir d" in table);
+  const { configuration = usesCluster ? installedFlags : () => NOTHING_CONFIGURED } = definition;
   const isConfigurable = Object.values<FlagTable>(sections).includes(CONFIG_FLAGS);
   const read = async (args: readonly string[]): Promise<ParsedFlags<Sections>> => {
     const { problems, values } = isConfigurable

@@ -121,8 +121,14 @@ const MISTAKES: readonly (readonly [args: string, line: RegExp])[] = [
     "snapshot list -d @directory --snapshot-dir s3://backups --s3-endpoint ftp://x",
     /--s3-endpoint ftp:\/\/x must be https:\/\/HOST:PORT$/,
   ],
-  ["snapshot restore @none", /restore: \S+none: no such file; balsa snapshot list shows the/],
-  ["snapshot restore @text", /restore: \S+text is not a snapshot of balsa snapshot save; .* etcd/],
+  [
+    "snapshot restore @none -d @new",
+    /restore: \S+none: no such file; balsa snapshot list shows the/,
+  ],
+  [
+    "snapshot restore @text -d @new",
+    /restore: \S+text is not a snapshot of balsa snapshot save; .* etcd/,
+  ],
   ["server --data-dir @new --server 10.0.0.1", /has not joined a cluster yet; set --server and/],
   ["server --data-dir @new --server x --token abc", /not a token of balsa token create; copy/],
   ["server --data-dir @new --peer-port @takenPort", /port \d+ of 0\.0\.0\.0 is .*--peer-port$/],

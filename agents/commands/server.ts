@@ -3,7 +3,6 @@ import { join } from "node:path";
 import { rangeProblems } from "../controller_manager/nodes/node_ranges.ts";
 import { checkUpgradeStep, scheduledSnapshots, upgradeOrders } from "../operations/background.ts";
 import { defineCommand } from "./command.ts";
-import { CONFIG_FLAGS } from "./configuration.ts";
 import {
   runtimeConfigProblems,
   securityOf,
@@ -11,23 +10,13 @@ import {
   settingsOf,
 } from "../flags/api_server_flags.ts";
 import { CLOUD_FLAGS, cloudProblems } from "../flags/cloud_flags.ts";
-import { SERVER_SECTIONS } from "../flags/server_flags.ts";
 import { namedFilesOf } from "../flags/named_files.ts";
-import { SCHEDULE_FLAGS } from "../flags/snapshot_flags.ts";
 import { unpaired } from "../flags/unpaired.ts";
 import { stderrLog } from "../machine/log.ts";
 import { setOwnOomScoreAdj } from "../machine/oom_score_adj.ts";
 import { sectionOf } from "../flags/section_values.ts";
 import { keepRunning } from "./keep_running.ts";
-import { LOG_FLAGS } from "../flags/log_flags.ts";
-
-export const SECTIONS = {
-  ...SERVER_SECTIONS,
-  "Configuration": CONFIG_FLAGS,
-  "Snapshots": SCHEDULE_FLAGS,
-  "Cloud": CLOUD_FLAGS,
-  "Logging": LOG_FLAGS,
-} as const;
+import { SECTIONS } from "./server_sections.ts";
 
 export const command = defineCommand({
   description:

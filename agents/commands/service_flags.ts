@@ -5,8 +5,8 @@ import { StartupError } from "../machine/startup_error.ts";
 import { configPath, type Role } from "../operations/install/install.ts";
 import type { ServiceFlags } from "../operations/install/setup/service_flags.ts";
 import { AGENT_SECTIONS } from "../flags/server_flags.ts";
-import { readConfiguration } from "./configuration.ts";
-import { SECTIONS as SERVER_SECTIONS } from "./server.ts";
+import { type Configuration, readConfiguration } from "./configuration.ts";
+import { SECTIONS as SERVER_SECTIONS } from "./server_sections.ts";
 import { runtimeConfigProblems } from "../flags/api_server_flags.ts";
 
 /** Errors: rejects with StartupError. */
@@ -19,12 +19,15 @@ export async function readServiceFlags(): Promise<ServiceFlags> {
   return { server, agent: await read("agent", AGENT_SECTIONS) };
 }
 
+export function readServiceConfiguration(role: Role): Promise<Configuration> {
+  const [path, sections] = [configPath(role), role === "server" ? SERVER_SECTIONS : AGENT_SECTIONS];
+  // Drop-in files can exist before the main file. The services don't get this process's variables.
+  return readConfiguration(sections, ["--config", path], {}, existsSync(path));
+}
+
 async function read<const Sections extends FlagSections>(role: Role, sections: Sections) {
   const path = configPath(role);
-  // Drop-in files can exist before the main file.
-  const hasFile = existsSync(path);
-  // The services don't get the variables of this process.
-  const { problems, values } = await readConfiguration(sections, ["--config", path], {}, hasFile);
+  const { problems, values } = await readServiceConfiguration(role);
   const parsed = parseFlags(sections, [], { environment: (name) => values.get(name)?.texts });
   const all = [
     ...problems,

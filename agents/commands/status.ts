@@ -16,7 +16,7 @@ export const command = defineCommand({
     const { observeStatus } = await import("../operations/status/observe.ts");
     const { formatStatus, formatStatusJson } = await import("../operations/status/plan_status.ts");
     const dataDir = await findDataDirectory(given);
-    const place = await openPlace(dataDir, snapshotDir, s3);
+    const place = () => openPlace(dataDir, snapshotDir, s3);
     const isLive = !once && output === "text" && Deno.stdout.isTerminal();
     let isWell = true;
     await observeStatus(dataDir, place, async (status) => {

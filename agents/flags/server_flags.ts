@@ -108,12 +108,12 @@ export const AGENT_SECTIONS = {
 
 // deno-fmt-ignore
 export const ADMIN_FLAGS = {
-  "data-dir d": [optional(path), "", "data directory of a server on this machine (default: .balsa, or /var/lib/balsa)"],
+  "data-dir d": [optional(path), "", "data directory of a server on this machine (default: the installed server's, else .balsa or /var/lib/balsa)"],
 } as const satisfies FlagTable;
 
 // deno-fmt-ignore
 export const CLEANUP_FLAGS = {
-  "data-dir d": [optional(path), "", "data directory of the stopped balsa up or balsa agent (default: .balsa and /var/lib/balsa-agent)"],
+  "data-dir d": [optional(path), "", "data directory of the stopped balsa up or balsa agent (default: the installed agent's, else .balsa or /var/lib/balsa-agent)"],
 } as const satisfies FlagTable;
 
 /** Source: k3s's certificate rotate-ca for --path. */

@@ -65,12 +65,12 @@ export const SCHEDULE_FLAGS = {
 
 // deno-fmt-ignore
 export const DATA_FLAGS = {
-  "data-dir d": [optional(path), "", "data directory of the cluster (default: .balsa, or /var/lib/balsa)"],
+  "data-dir d": [optional(path), "", "data directory of the cluster (default: the installed server's, else .balsa or /var/lib/balsa)"],
 } as const satisfies FlagTable;
 
 // deno-fmt-ignore
 export const RESTORE_FLAGS = {
-  "data-dir d": [path, ".balsa", "data directory to create"],
+  "data-dir d": [optional(path), "", "data directory to create (default: the installed server's, else an existing .balsa or /var/lib/balsa)"],
   ...S3_FLAGS,
 } as const satisfies FlagTable;
 

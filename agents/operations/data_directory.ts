@@ -1,4 +1,4 @@
-/** Selects the data directory that a command uses. */
+/** Selects the data directory of a command, after `agents/commands/installed_flags.ts`. */
 import { StartupError } from "../machine/startup_error.ts";
 
 /** Of `balsa up`, and of `balsa server`. */

@@ -21,14 +21,10 @@ export interface RemoteSnapshot {
   readonly bytes: ReadableStream<Uint8Array>;
 }
 
-/**
- * @param options.needsLeader false accepts a member without a quorum, whose data can be old
- * Errors: rejects if no endpoint responds, or the response is an error.
- */
+/** Errors: rejects if no endpoint responds, or the response is an error. */
 export async function readSnapshot(
   config: RemoteStoreConfig,
   deps: ClientDeps,
-  options: { readonly needsLeader?: boolean } = {},
 ): Promise<RemoteSnapshot> {
   const endpoints = new Endpoints({ pingTimeoutMillis: PING_TIMEOUT_MILLIS, ...config }, deps);
   // Unlike a stream, this call fails over, so it also chooses the member.
@@ -54,7 +50,7 @@ export async function readSnapshot(
       if (status.code !== 0) return fail(`the store sent no snapshot: ${status.message}`);
       writer.close().catch(() => {});
     },
-  }, options);
+  });
   if (call === null) {
     endpoints.close();
     throw new Error(`no store responds at ${config.endpoints.join(", ")}`);

@@ -20,9 +20,8 @@ export const command = defineCommand({
       return null;
     });
     const place = await openPlace(dataDir ?? "", snapshotDir, s3);
-    const isFiltered = !all && place.isShared && dataDir !== null;
     // If the cluster can't be read, its snapshots are needed most: list all.
-    const cluster = isFiltered ? await knownCluster(dataDir).catch(() => null) : null;
+    const cluster = all || dataDir === null ? null : await knownCluster(dataDir).catch(() => null);
     const every = await place.list();
     // Snapshots of earlier releases have no cluster ID.
     const found = every.filter((one) => cluster === null || [null, cluster].includes(one.cluster));

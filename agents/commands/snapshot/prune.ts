@@ -14,7 +14,7 @@ export const command = defineCommand({
     const { knownCluster } = await import("../../operations/snapshots/identify_cluster.ts");
     const dataDir = await findDataDirectory(given);
     const place = await openPlace(dataDir, snapshotDir, s3);
-    const cluster = place.isShared ? await knownCluster(dataDir) : null;
+    const cluster = await knownCluster(dataDir);
     const removed = await pruneSnapshots(place, { label, keep, cluster });
     for (const file of removed) console.log(`removed ${file} from ${place.name}`);
     if (removed.length === 0) console.log(`nothing to remove in ${place.name}`);

@@ -1,6 +1,7 @@
 /** `balsa snapshot restore`: creates a data directory from a snapshot. */
 import { defineCommand } from "../command.ts";
 import { KUBEADM_FLAGS, PASSPHRASE_FLAGS, RESTORE_FLAGS } from "../../flags/snapshot_flags.ts";
+import { StartupError } from "../../machine/startup_error.ts";
 import type { KubeadmSource } from "../../operations/snapshots/kubeadm/restore_kubeadm.ts";
 import type { RestoredCluster } from "../../operations/snapshots/restore.ts";
 
@@ -20,8 +21,15 @@ export const command = defineCommand({
     kubeadmDir === null && (dryRun || ignoreFlags.length > 0)
       ? [`--${dryRun ? "dry-run" : "ignore-flags"} needs --kubeadm-dir`]
       : [],
-  async run({ dataDir, dryRun, ignoreFlags, kubeadmDir, passphraseFile, ...s3 }, [given]) {
+  async run({ dataDir: chosen, dryRun, ignoreFlags, kubeadmDir, passphraseFile, ...s3 }, [given]) {
+    const { findDataDirectory } = await import("../../operations/data_directory.ts");
     const { openArchive } = await import("../../operations/snapshots/place.ts");
+    const dataDir = chosen ?? await findDataDirectory(null).catch(() => {
+      throw new StartupError(
+        "this machine has no data directory yet",
+        "set --data-dir: /var/lib/balsa for a server, or .balsa for balsa up",
+      );
+    });
     const { done, path } = await openArchive(given, s3);
     const restored = await (kubeadmDir === null
       ? fromArchive(path, dataDir, passphraseFile)

@@ -8,10 +8,7 @@ export interface PlacedSnapshot extends SnapshotName {
 export interface SnapshotPlace {
   /** Name for messages. */
   readonly name: string;
-  /**
-   * True if other clusters can have snapshots there; false only for the data directory's own
-   * directory.
-   */
+  /** True if other servers can write there: it is not the data directory's own directory. */
   readonly isShared: boolean;
   /** Directory of this machine in which archives are written. */
   readonly draftDirectory: string;

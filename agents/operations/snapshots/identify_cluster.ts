@@ -26,7 +26,7 @@ export async function identifyCluster(dataDir: string, store: Store): Promise<st
   const uid = stored && decodeStoredValue(stored.value)?.metadata.uid;
   // Missing at the first start of the cluster, unreadable if an etcd encrypts it.
   if (uid === undefined) {
-    return await notedCluster(dataDir) ?? store.status().clusterId.toString(16);
+    return await notedCluster(dataDir) ?? store.status().clusterId.toString(16).slice(0, 8);
   }
   const text = `${store.status().clusterId.toString(16)} ${uid}`;
   const id = createHash("sha256").update(text).digest("hex").slice(0, 8);

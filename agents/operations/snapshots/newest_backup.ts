@@ -7,8 +7,7 @@ import { ownSnapshots } from "./plan_snapshots.ts";
 
 /** Errors: rejects if the place can't be listed. */
 export async function findNewestBackup(dataDir: string, place: SnapshotPlace): Promise<Backup> {
-  const cluster = await notedCluster(dataDir);
-  const own = ownSnapshots(await place.list(), { cluster, isShared: place.isShared });
+  const own = ownSnapshots(await place.list(), await notedCluster(dataDir));
   for (const { file } of own.toReversed()) {
     const { done, path } = await place.open(file, "beginning");
     const head = await readArchiveHead(path).catch(() => null).finally(done);

@@ -10,7 +10,7 @@ import {
   parseSnapshotName,
 } from "./plan_snapshots.ts";
 
-Deno.test("a name contains the time of the snapshot, to the second", () => {
+Deno.test("a name contains the time of the snapshot, and its cluster", () => {
   const times = fc.date({
     min: new Date("1970-01-01"),
     max: new Date("9999-12-31"),
@@ -20,12 +20,15 @@ Deno.test("a name contains the time of the snapshot, to the second", () => {
     fc.property(times, (time) => {
       const cluster = "1f0c8a52";
       const label = "before-upgrade-2";
-      const file = formatSnapshotName(label, time.toISOString(), cluster);
-      const takenMillis = Math.floor(time.getTime() / 1000) * 1000;
-      assert.deepEqual(parseSnapshotName(file), { file, label, takenMillis, cluster });
+      const file = formatSnapshotName(label, time.toISOString(), cluster, "07b1");
+      const parsed = { file, label, takenMillis: time.getTime(), cluster };
+      assert.deepEqual(parseSnapshotName(file), parsed);
       // Names of earlier releases.
-      const old = file.replace(`_${cluster}`, "");
-      assert.deepEqual(parseSnapshotName(old), { file: old, label, takenMillis, cluster: null });
+      const takenMillis = Math.floor(time.getTime() / 1000) * 1000;
+      for (const id of [cluster, null]) {
+        const old = file.replace(/_\w+/, id === null ? "" : `_${id}`);
+        assert.deepEqual(parseSnapshotName(old), { file: old, label, takenMillis, cluster: id });
+      }
     }),
   );
   assert.equal(parseSnapshotName("notes.txt"), null);
@@ -37,7 +40,7 @@ Deno.test("a snapshot is due when a scheduled time has passed since the last one
   assert(parsed.kind === "ok");
   const at = (time: string) => Date.parse(`2026-12-23T${time}:00Z`);
   const name = (label: string, time: string) =>
-    parseSnapshotName(formatSnapshotName(label, `2026-12-23T${time}:00.000Z`, "1f"))!;
+    parseSnapshotName(formatSnapshotName(label, `2026-12-23T${time}:00.000Z`, "1f0c8a52", "07b1"))!;
   const isDue = (since: string, now: string, ...taken: ReturnType<typeof name>[]) =>
     isSnapshotDue(parsed.schedule, taken, { sinceMillis: at(since), nowMillis: at(now) });
   assert.equal(isDue("09:00", "11:59"), false, "a new cluster waits");
@@ -47,14 +50,12 @@ Deno.test("a snapshot is due when a scheduled time has passed since the last one
   assert.equal(isDue("09:00", "23:00", name("manual", "12:30")), true, "not by the schedule");
 });
 
-Deno.test("in a shared place a cluster owns only snapshots with its ID", () => {
+Deno.test("a cluster owns only snapshots with its ID", () => {
   const files = ["_aa", "_bb", ""].map((id) => `scheduled-20260101T000000Z${id}.balsa`);
   const names = files.map((file) => parseSnapshotName(file)!);
-  const own = (cluster: string | null, isShared: boolean) =>
-    ownSnapshots(names, { cluster, isShared }).map(({ file }) => file);
-  assert.deepEqual(own("aa", true), [files[0]]);
-  assert.deepEqual(own(null, true), []);
-  assert.deepEqual(own("aa", false), files);
+  const own = (cluster: string | null) => ownSnapshots(names, cluster).map(({ file }) => file);
+  assert.deepEqual(own("aa"), [files[0]]);
+  assert.deepEqual(own(null), []);
 });
 
 Deno.test("only the oldest of one name are removed", () => {

@@ -68,7 +68,7 @@ export function startSnapshots(
   let known: readonly SnapshotName[] | null = null;
   const isDue = async (place: SnapshotPlace, nowMillis: number) => {
     cluster ??= await withStore(dataDir, (store) => identifyCluster(dataDir, store));
-    known ??= ownSnapshots(await place.list(), { cluster, isShared: place.isShared });
+    known ??= ownSnapshots(await place.list(), cluster);
     const sinceMillis = await beginning(dataDir) ?? nowMillis;
     return isSnapshotDue(schedule, known, { sinceMillis, nowMillis });
   };
@@ -82,7 +82,8 @@ export function startSnapshots(
       if (!await isDue(place, nowMillis)) return;
       const passphrase = await givenPassphrase(policy.snapshotPassphraseFile);
       const warn = (message: string) => log("warn", message);
-      await saveSnapshot({ dataDir, place, label: SCHEDULED, passphrase, warn });
+      // At a cluster's first start, its ID was not final.
+      ({ cluster } = await saveSnapshot({ dataDir, place, label: SCHEDULED, passphrase, warn }));
       known = null;
       await pruneSnapshots(place, { label: SCHEDULED, keep, cluster });
     } catch (error) {

@@ -69,7 +69,7 @@ const SNAPSHOT_MILLIS = 60_000;
  */
 export function observeStatus(
   dataDir: string,
-  place: SnapshotPlace,
+  openPlace: () => Promise<SnapshotPlace>,
   show: (status: ClusterStatus) => Promise<boolean>,
 ): Promise<void> {
   return administer(dataDir, async ({ client }) => {
@@ -82,7 +82,7 @@ export function observeStatus(
     const volumes = follow(client, persistentVolumes);
     const aggregated = follow(client, apiServices);
     const followed = [ownNodes, ownPods, volumes, aggregated, ...workloads];
-    const snapshots = remember(SNAPSHOT_MILLIS, observeSnapshots(dataDir, place));
+    const snapshots = remember(SNAPSHOT_MILLIS, observeSnapshots(dataDir, openPlace));
     const clocks = remember(CLOCKS_MILLIS, () =>
       // A server that fails later is shown, and does not end the command.
       observeClocks(client).catch(() => ({

@@ -1,4 +1,5 @@
 /** Finds the cluster's last snapshot, and those that this server's passphrase does not open. */
+import { messageOf } from "../../machine/log.ts";
 import { findKey, readArchiveHead } from "../snapshots/archive.ts";
 import { readOwnPassphrase } from "../snapshots/cluster_passphrase.ts";
 import type { SnapshotPlace } from "../snapshots/contract.ts";
@@ -9,15 +10,20 @@ import type { ClusterFacts } from "./plan_status.ts";
 /** Twice the default retention. Each check derives a key, which is slow on purpose. */
 const CHECKED_SNAPSHOTS = 10;
 
+type SnapshotFacts = Pick<
+  ClusterFacts,
+  "lastSnapshotMillis" | "lockedSnapshots" | "snapshotsError"
+>;
+
 /** @returns reads the current state; each file is checked once */
 export function observeSnapshots(
   dataDir: string,
-  place: SnapshotPlace,
-): () => Promise<Pick<ClusterFacts, "lastSnapshotMillis" | "lockedSnapshots">> {
+  open: () => Promise<SnapshotPlace>,
+): () => Promise<SnapshotFacts> {
   const checked = new Map<string, boolean>();
-  return async () => {
-    const cluster = place.isShared ? await knownCluster(dataDir) : null;
-    const own = ownSnapshots(await place.list(), { cluster, isShared: place.isShared });
+  const read = async (place: SnapshotPlace): Promise<SnapshotFacts> => {
+    const all = await place.list();
+    const own = all.length === 0 ? [] : ownSnapshots(all, await knownCluster(dataDir));
     const files = own.slice(-CHECKED_SNAPSHOTS).map(({ file }) => file);
     // No other server writes to the data directory.
     for (const file of place.isShared ? files.filter((one) => !checked.has(one)) : []) {
@@ -29,6 +35,12 @@ export function observeSnapshots(
       lockedSnapshots: files.filter((file) => checked.get(file)),
     };
   };
+  // A bucket that does not respond must not hide the state of the cluster.
+  return () =>
+    open().then(read).catch((error) => ({
+      lastSnapshotMillis: null,
+      snapshotsError: messageOf(error),
+    }));
 }
 
 async function isLocked(dataDir: string, place: SnapshotPlace, file: string): Promise<boolean> {

@@ -165,6 +165,7 @@ Deno.test("each problem has advice", () => {
       /free some$/,
     ],
     [{ workloads: [STUCK] }, /^Deployment shop\/web: no pod ready, rollout stuck$/, /rollout undo/],
+    [{ snapshotsError: "no route" }, /can't be listed: no route$/, /^balsa snapshot list/],
     [{ lastSnapshotMillis: null }, /^there is no snapshot$/, /^balsa snapshot save$/],
     [{ lastSnapshotMillis: NOW - 5 * 86_400_000 }, /is 5 days old$/, /^balsa snapshot save$/],
   ];

@@ -3,8 +3,6 @@
  */
 import assert from "node:assert/strict";
 import { LEAVES_SERVER_PODS } from "../../../agents/api/kinds/pod/server_pods.ts";
-import type { SnapshotPlace } from "../../../agents/operations/snapshots/contract.ts";
-import { saveSnapshot } from "../../../agents/operations/snapshots/save.ts";
 import { balsa, Kubectl } from "../../system/cluster.ts";
 import { systemTest } from "../../system/tools.ts";
 import { ServerGroup, type TestServer } from "../../system/servers/group.ts";
@@ -85,14 +83,9 @@ systemTest("a cluster can continue with the data of one server of three", [], as
     );
     assert.doesNotMatch(three.printed(), /rejected a client connection/);
     const { dataDir } = three;
-    const place = { draftDirectory: dataDir } as SnapshotPlace;
-    const scheduled = { dataDir, place, label: "scheduled", passphrase: null, warn: assert.fail };
-    const [saved] = await Promise.all([
-      balsa("snapshot", "save", "--data-dir", dataDir),
-      assert.rejects(saveSnapshot(scheduled), /the store does not respond/),
-    ]);
-    assert.equal(saved.code, 0, saved.stderr);
-    assert.match(saved.stderr, /no quorum responds .* can lack the last writes/);
+    const saved = await balsa("snapshot", "save", "--data-dir", dataDir);
+    assert.equal(saved.code, 1, saved.stdout);
+    assert.match(saved.stderr, /no quorum of the store responds .* data can be old/);
     await group.stop(three);
     const up = await balsa("up", "--data-dir", dataDir, "--cri", "none");
     assert.match(up.stderr, /one of 3 servers; start it with balsa server; .* balsa member reset/);

@@ -47,11 +47,11 @@ systemTest(TITLE, ["kubectl-1.36"], async () => {
     }
     await killAfter(removeLeader);
 
-    // The rescue of a server that has not had a quorum since its start.
+    // A stopped server can lack the last writes.
     await Promise.all(servers.map((server) => server.kill()));
     const saved = await balsa("snapshot", "save", "--data-dir", servers[0].dataDir);
-    assert.equal(saved.code, 0, saved.stderr);
-    assert.match(saved.stderr, /can lack the last writes/);
+    assert.equal(saved.code, 1, saved.stdout);
+    assert.match(saved.stderr, /no quorum of the store responds/);
     servers = await Promise.all(servers.map(({ name }) => group.start(name)));
 
     await killAfter(removeLeader);

@@ -1,11 +1,10 @@
 /** Tests of two clusters that store their snapshots in one directory. */
 import assert from "node:assert/strict";
-import { basename, join } from "node:path";
+import { join } from "node:path";
 import { knownCluster } from "../../../agents/operations/snapshots/identify_cluster.ts";
 import { denoDeps, openServedStore } from "../../../store/mod.ts";
 import { parseSchedule } from "../../../agents/api/cron/schedule.ts";
 import { ManualClock } from "../../../agents/machine/manual_clock.ts";
-import { parseSnapshotName } from "../../../agents/operations/snapshots/plan_snapshots.ts";
 import { startSnapshots } from "../../../agents/operations/snapshots/schedule.ts";
 import { freePort } from "../../free_port.ts";
 import { changeRandomBit } from "../../support/changed_bit.ts";
@@ -38,14 +37,11 @@ systemTest(
     const files = () => Array.from(Deno.readDirSync(shared), ({ name }) => name).sort();
     try {
       const places = clusters.map(({ dataDir }) => ["-d", dataDir, "--snapshot-dir", shared]);
-      const save = async (place: string[]) => {
-        const [, path] = /^saved (\S+)/.exec(await run("save", "--name", "scheduled", ...place))!;
-        const age = Date.now() - parseSnapshotName(basename(path))!.takenMillis;
-        assert.ok(age >= 1000, `the next save could replace ${path}`);
-      };
+      const save = (place: string[]) => run("save", "--name", "scheduled", ...place);
       await save(places[0]);
       const [first] = files();
-      for (const place of [places[1], ...places]) await save(place);
+      // No save replaces another of the same second.
+      await Promise.all([places[1], ...places].map(save));
       assert.equal(files().length, 4);
       // A name of an earlier release can be of any cluster.
       await Deno.copyFile(join(shared, first), join(shared, OLD_NAME));
@@ -101,6 +97,12 @@ systemTest(
         shared,
       );
       assert.match(none, /^nothing to remove/);
+      // Also in its own directory, as after a restore in place.
+      await Deno.rename(shared, join(restored, "snapshots"));
+      assert.match(
+        await run("prune", "--snapshot-retention", "0", "-d", restored),
+        /^nothing to remove/,
+      );
     } finally {
       for (const cluster of clusters) await checkStop(cluster);
       await Deno.remove(directory, { recursive: true });

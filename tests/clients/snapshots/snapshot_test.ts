@@ -33,6 +33,8 @@ systemTest(
     const writing = write();
     await until(() => acknowledged.length >= 50, 20);
     const before = [...acknowledged];
+    await Deno.mkdir(join(dataDir, "helm/static"), { recursive: true });
+    await Deno.writeTextFile(join(dataDir, "helm/static/demo.tgz"), "chart");
     const saved = await balsa("snapshot", "save", "--data-dir", dataDir);
     isWriting = false;
     await writing;
@@ -50,6 +52,7 @@ systemTest(
     const file = join(elsewhere, "saved.balsa");
     const restored = await balsa("snapshot", "restore", file, "-d", restoredDir, ...passphrase);
     assert.equal(restored.code, 0, restored.stderr);
+    assert.equal(await Deno.readTextFile(join(restoredDir, "helm/static/demo.tgz")), "chart");
     // It would name the old cluster.
     await assert.rejects(Deno.stat(join(restoredDir, "kubeconfig")), Deno.errors.NotFound);
     const again = await startCluster({ dataDir: restoredDir, port, flags: QUIET });
