@@ -1,13 +1,19 @@
 /**
  * Approves CertificateSigningRequests for kubelet client certificates, if the requester is
- * authorized.
+ * authorized and no other machine has the name.
  * Source: pkg/controller/certificates/approver (v1.36).
  */
-import { certificateSigningRequests, subjectAccessReviews } from "../../api/resources.ts";
+import {
+  certificateSigningRequests,
+  leases,
+  nodes,
+  subjectAccessReviews,
+} from "../../api/resources.ts";
 import type { UserInfo } from "../../api/meta.ts";
 import type { CertificateSigningRequest } from "../../api/schema/generated/certificates_v1.ts";
 import type { Action, Call, Controller, PlanInput } from "../../runtime/controller.ts";
 import { type AccessAttributes, delegateAccess } from "../../runtime/serving/delegated_access.ts";
+import { BY_JOINING_NAME, joiningName, planNodeName } from "./plan_node_name.ts";
 import {
   addCondition,
   hasCondition,
@@ -50,20 +56,28 @@ const REASONS: readonly Reason[] = [
 export const certificateApprovingController: Controller = {
   name: "certificatesigningrequest-approving-controller",
   workers: 5,
+  namespaceOf: () => "kube-node-lease",
   clusterResources: [certificateSigningRequests, subjectAccessReviews],
   retries: { baseMillis: 200 },
-  watches: [{
-    resource: certificateSigningRequests,
-    keysOf: ({ metadata }) => [metadata.name!],
-  }],
+  watches: [
+    {
+      resource: certificateSigningRequests,
+      keysOf: ({ metadata }) => [metadata.name!],
+      indexes: { [BY_JOINING_NAME]: joiningName },
+    },
+    { resource: leases },
+    { resource: nodes },
+  ],
   plan: planApproval,
   call: ({ user, attributes }: AccessRequest, client) =>
     delegateAccess(client).allows(user, attributes),
 };
 
 /** @param key the request's name. */
-export function planApproval(key: string, { view }: PlanInput): readonly Action[] {
-  const request = view.get<CertificateSigningRequest>(certificateSigningRequests, { name: key });
+export function planApproval(key: string, input: PlanInput): readonly Action[] {
+  const request = input.view.get<CertificateSigningRequest>(certificateSigningRequests, {
+    name: key,
+  });
   if (request === undefined || request.status?.certificate) return [];
   if (request.spec.signerName !== KUBELET_CLIENT_SIGNER) return [];
   if (hasCondition(request, "Approved", "Denied")) return [];
@@ -71,13 +85,18 @@ export function planApproval(key: string, { view }: PlanInput): readonly Action[
   if (identity === null) return [];
   const { signerName, usages = [] } = request.spec;
   if (signerProblem(signerName, identity, usages) !== null) return [];
-  return askFor(request, REASONS.filter(({ applies }) => applies(request, identity)));
+  const reasons = REASONS.filter(({ applies }) => applies(request, identity));
+  return askFor(request, reasons, planNodeName(request, input));
 }
 
-/** The access reviews run one after another, until one is allowed. */
+/**
+ * The access reviews run one after another, until one is allowed.
+ * @param instead replaces the approval
+ */
 function askFor(
   request: CertificateSigningRequest,
   [first, ...others]: readonly Reason[],
+  instead: readonly Action[] | null,
 ): readonly Action[] {
   if (first === undefined) return [{ kind: "requeue", afterMillis: RETRY_MILLIS }];
   const { subresource, message } = first;
@@ -98,8 +117,9 @@ function askFor(
     },
     next: (isAllowed) =>
       isAllowed
-        ? [addCondition(request, "approval", { type: "Approved", reason: "AutoApproved", message })]
-        : askFor(request, others),
+        ? instead ??
+          [addCondition(request, "approval", { type: "Approved", reason: "AutoApproved", message })]
+        : askFor(request, others, instead),
   };
   return [call];
 }

@@ -14,7 +14,12 @@ export const KUBELET_SERVING_SIGNER = "kubernetes.io/kubelet-serving";
 export const LEGACY_SIGNER = "kubernetes.io/legacy-unknown";
 
 const NODES_GROUP = "system:nodes";
-const NODE_PREFIX = "system:node:";
+export const NODE_PREFIX = "system:node:";
+
+/** Type of the condition with which a join waits while another machine might have its name. */
+export const NAME_CHECK = "NodeNameCheck";
+/** Reason of its denial. */
+export const NAME_IN_USE = "NodeNameInUse";
 
 /** The fields of a PKCS #10 request that signers check. */
 export interface RequestedIdentity {

@@ -72,6 +72,20 @@ systemTest("an agent applies a new CA and a new token", NEEDS, async (t) => {
         await stop();
       },
     );
+    await t.step("a name is refused while its node runs, and is free after it", async () => {
+      stop = await start("two", []);
+      const second = ["--data-dir", join(dataDir, "second"), "--port", "10251"];
+      const { code, stderr } = await balsaInside(
+        ...[inside("node"), "agent", "--node-name", "two", ...await token()] as const,
+        ...[...second, "--root-dir", join(dataDir, "second/kubelet"), ...upFlags(runtime)],
+      );
+      assert.equal(code, 1);
+      assert.match(stderr, /another machine is running as the node two; .* --node-name/);
+      await stop();
+      stop = await start("two", await token());
+      await stop();
+      assert.match(await kubectl("get csr -o yaml"), /NodeNameCheck[^]*NodeNameCheck/);
+    });
     await t.step("an agent with a rejected or missing token is still a member", async () => {
       const [flag, url, tokenFlag, text] = await token();
       const unknown = text.replace(/\.\w+$/, `.${"0".repeat(16)}`);

@@ -13,6 +13,8 @@ import { type Clock, sleep } from "../../../machine/clock.ts";
 import {
   KUBELET_CLIENT_SIGNER,
   KUBELET_SERVING_SIGNER,
+  NAME_CHECK,
+  NAME_IN_USE,
 } from "../../../controller_manager/certificates/signing_request.ts";
 import { StartupError } from "../../../machine/startup_error.ts";
 
@@ -23,6 +25,9 @@ const SLOW_POLL_MILLIS = 5_000;
 /** Requests are approved automatically within this time if the permissions exist. */
 const NOTICE_MILLIS = 5_000;
 const TIMEOUT_MILLIS = 15 * 60_000;
+
+/** Another machine is running under the requested name. */
+export class NameInUseError extends StartupError {}
 
 export interface CertificateWish {
   /** Name of the node. */
@@ -79,6 +84,7 @@ async function waitForIssue(
     const { status } = await client.get<CertificateSigningRequest>(resource, { name });
     if (status?.certificate) return atob(status.certificate);
     const refused = status?.conditions?.find(({ type }) => type === "Denied" || type === "Failed");
+    if (refused?.reason === NAME_IN_USE) throw new NameInUseError(refused.message!);
     if (refused !== undefined) {
       throw new StartupError(
         `certificate request ${name}: ${refused.type}: ${refused.message || refused.reason || ""}`,
@@ -92,10 +98,11 @@ async function waitForIssue(
         `start again, and run kubectl certificate approve for the new one`,
       );
     }
-    if (!isReported && waitedMillis >= NOTICE_MILLIS) {
-      print(`waiting for approval: kubectl certificate approve ${name}`);
+    const check = status?.conditions?.find(({ type }) => type === NAME_CHECK);
+    if (!isReported && (check !== undefined || waitedMillis >= NOTICE_MILLIS)) {
+      print(check?.message ?? `waiting for approval: kubectl certificate approve ${name}`);
       isReported = true;
     }
-    await sleep(clock, isReported ? SLOW_POLL_MILLIS : POLL_MILLIS);
+    await sleep(clock, isReported && check === undefined ? SLOW_POLL_MILLIS : POLL_MILLIS);
   }
 }
