@@ -49,6 +49,17 @@ for (const path of ["/openapi/v2", "/openapi/v3/apis/example.com/v1"]) {
   });
 }
 
+apiTest("/openapi/v3: a client that has the document gets no body", async (api) => {
+  await define(api, 0);
+  const path = "/openapi/v3/apis/example.com/v1";
+  const [, etag] = (await api.ask("GET", path)).response.headers;
+  const again = () => api.ask("GET", path, undefined, { headers: { "if-none-match": etag } });
+  const { status, text } = await again();
+  assert.deepEqual([status, text], [304, ""]);
+  await define(api, 1);
+  assert.equal((await again()).status, 200);
+});
+
 apiTest("/openapi/v3: a new definition rebuilds only its own group", async (api) => {
   for (let index = 0; index < COUNT; index++) await define(api, index);
   const path = "/openapi/v3/apis/example.com/v1";
