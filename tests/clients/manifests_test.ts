@@ -46,7 +46,7 @@ systemTest(
         "  versions:",
         "    - {name: v1, served: true, storage: true, schema: {openAPIV3Schema: {type: object}}}",
       ]);
-      const all = ["one", "two", "from-windows", "whole"].map((name) => `configmap/${name}\n`);
+      const all = ["one", "two", "from-windows"].map((name) => `configmap/${name}\n`);
       await kubectl.until(
         "get configmaps -o name",
         (text) => all.every((one) => text.includes(one)),
@@ -57,6 +57,7 @@ systemTest(
         "get configmap -n kube-system -l balsa.dev/manifest -o jsonpath={.items[*].data.problem}",
       );
       assert.match(problem, /line 8/);
+      assert(!(await names()).includes("/whole\n"), "a file with an error changes nothing");
 
       // Names without a Latin letter, and a shell that empties the file long before it is written.
       const namespace = (name: string) =>
@@ -92,6 +93,7 @@ systemTest(
         servers: { total: 1, answering: 1 },
       });
       assert(problems.some(({ advice }: { advice: string }) => advice === "balsa snapshot save"));
+      assert.match(JSON.stringify(problems), /manifest broken\.yaml: .*line 8/);
       assert.equal(status.code, 1);
       const text = await balsa("status", "--data-dir", cluster.dataDir);
       assert.match(text.stdout, /^servers +1 of 1 respond\nnodes +2 of 2 ready\n/);

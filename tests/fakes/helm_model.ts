@@ -124,7 +124,10 @@ class Command {
     const last = history.at(-1);
     if (last === undefined) return;
     await this.#save(last, "uninstalling", { deleted: this.time });
-    await this.#forAll(objectsOf(last).toReversed(), (one) => this.#delete(one));
+    await this.#forAll(
+      objectsOf(last).filter((one) => !isKept(one)).toReversed(),
+      (one) => this.#delete(one),
+    );
     for (const one of history) await this.client.delete(secrets, this.#secretOf(one).metadata);
   }
 
@@ -184,7 +187,11 @@ class Command {
       const live = await this.#find(object);
       if (live === null) continue;
       const owner = live.metadata.annotations?.["meta.helm.sh/release-name"];
-      if (owner !== this.#name) throw new Failure("invalid ownership metadata");
+      if (owner !== this.#name) {
+        const { name, namespace = "" } = live.metadata;
+        const what = `${object.kind} "${name}" in namespace "${namespace}"`;
+        throw new Failure(`${what} exists and cannot be imported into the current release`);
+      }
       adopted.push(object);
     }
     return adopted;
@@ -199,7 +206,9 @@ class Command {
       else failure = await messageOf(this.#patch(old.find(isSame(object))!, object)) ?? failure;
     }
     if (failure !== null) throw new Failure(failure);
-    await this.#forAll(old.filter((one) => !objects.some(isSame(one))), (one) => this.#delete(one));
+    await this.#forAll(old.filter((one) => !objects.some(isSame(one))), async (one) => {
+      if (!isKept(await this.#find(one))) await this.#delete(one);
+    });
   }
 
   async #forAll(objects: readonly KubeObject[], change: (one: KubeObject) => Promise<void>) {
@@ -278,6 +287,10 @@ class Command {
 
 function objectsOf({ manifest }: Stored): readonly KubeObject[] {
   return manifest.split("---\n").slice(1).map((text) => JSON.parse(text));
+}
+
+function isKept(object: KubeObject | null): boolean {
+  return object?.metadata.annotations?.["helm.sh/resource-policy"] === "keep";
 }
 
 function isSame(object: KubeObject): (other: KubeObject) => boolean {

@@ -27,6 +27,36 @@ export function job(name: string, spec: object = {}, pod: object = {}): KubeObje
   return objectOf("batch/v1 Job", name, { spec: { template, ...spec } });
 }
 
+/** @param pod more fields of its pods' spec */
+export function workload(
+  kind: string,
+  name: string,
+  pod: object = {},
+  spec: object = {},
+): KubeObject {
+  const labels = { app: name };
+  const containers = [{ name: "main", image: "a" }];
+  const template = { metadata: { labels }, spec: { containers, ...pod } };
+  return objectOf(`apps/v1 ${kind}`, name, {
+    spec: { replicas: 1, selector: { matchLabels: labels }, template, ...spec },
+  });
+}
+
+/** The fields of a pod's spec with which it mounts a claim, and perhaps a Secret. */
+export function mounting(claimName: string, secretName?: string): object {
+  const secret = secretName === undefined ? [] : [{ name: "key", secret: { secretName } }];
+  return { volumes: [{ name: "data", persistentVolumeClaim: { claimName } }, ...secret] };
+}
+
+/** @param owner as the API server returns it */
+export function ownedBy(
+  object: KubeObject,
+  { apiVersion, kind, metadata }: KubeObject,
+): KubeObject {
+  const { name, namespace, uid } = metadata;
+  return withMetadata(object, { namespace, ownerReferences: [{ apiVersion, kind, name, uid }] });
+}
+
 export function hook(object: KubeObject, when: string): KubeObject {
   return withMetadata(object, { annotations: { "helm.sh/hook": when } });
 }

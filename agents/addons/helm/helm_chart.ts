@@ -5,6 +5,7 @@
 import type { KubeObject } from "../../api/meta.ts";
 import type { Resource } from "../../api/resource.ts";
 import { placeholderOf } from "../../api/row.ts";
+import { PROTECTED } from "../manifests/plan_removal.ts";
 
 export interface HelmChart extends KubeObject {
   readonly spec?: Readonly<Record<string, unknown>>;
@@ -29,6 +30,7 @@ const NAMES = { kind: "HelmChart", plural: "helmcharts", singular: "helmchart" }
 export const HELM_API = `${GROUP}/v1`;
 export const DEFINITION_NAME = `${NAMES.plural}.${GROUP}`;
 export const FINALIZER = "balsa.dev/helm-release";
+const ORIGIN = "Helm release ";
 
 export const helmCharts: Resource = placeholderOf({
   group: GROUP,
@@ -105,6 +107,25 @@ export function isPartOf({ metadata: { annotations } }: KubeObject, chart: HelmC
     .every(([name, value]) => annotations?.[name] === value);
 }
 
-export function isKeptByPolicy({ metadata }: KubeObject): boolean {
-  return metadata.annotations?.["helm.sh/resource-policy"] === "keep";
+/** The value of `PROTECTED` for the objects of the chart's release. */
+export function originOf(chart: HelmChart): string {
+  return `${ORIGIN}${releaseOf(chart)}`;
+}
+
+/** `NAMESPACE/NAME` of the release that has or had an object. Hooks lack helm's annotations. */
+export function releaseOfPart({ metadata: { annotations = {} } }: KubeObject): string | undefined {
+  const [namespace, name] = ["namespace", "name"].map((x) =>
+    annotations[`meta.helm.sh/release-${x}`]
+  );
+  if (namespace && name) return `${namespace}/${name}`;
+  const origin = annotations[PROTECTED];
+  return origin?.startsWith(ORIGIN) ? origin.slice(ORIGIN.length) : undefined;
+}
+
+/** True if the chart's release is neither installed nor uninstalled, because another program has it. */
+export function isUnmanaged({ metadata }: HelmChart): boolean {
+  const { annotations = {}, deletionTimestamp, finalizers = [] } = metadata;
+  return "helmcharts.helm.cattle.io/unmanaged" in annotations ||
+    (annotations["helmcharts.cattle.io/managed-by"] ?? "helm-controller") !== "helm-controller" ||
+    (deletionTimestamp !== undefined && finalizers.includes("orphan"));
 }

@@ -16,6 +16,7 @@ interface ChartOptions {
   /** The values of its status, if the spec has changed since. */
   readonly was?: string;
   readonly isDeleted?: boolean;
+  readonly metadata?: object;
   readonly spec?: object;
 }
 
@@ -25,7 +26,7 @@ interface ChartOptions {
  * @param reason empty = the controller has not seen it
  */
 function chart(namespace: string, reason: string, options: ChartOptions = {}): HelmChart {
-  const { isDeleted, spec, was } = options;
+  const { isDeleted, metadata, spec, was } = options;
   const isFinal = ["Installed", "Superseded"].includes(reason) && was === undefined;
   return {
     metadata: {
@@ -35,6 +36,7 @@ function chart(namespace: string, reason: string, options: ChartOptions = {}): H
       creationTimestamp: ago(namespace === "old" ? 900 : 800),
       finalizers: reason === "" ? [] : [FINALIZER],
       ...isDeleted && { deletionTimestamp: ago(1) },
+      ...metadata,
     },
     spec: { ...specOf("b"), ...spec },
     status: {
@@ -89,6 +91,8 @@ function describe(step: Step): string {
       const changes = [step.patches && "fields", step.deletes && "objects"].filter(Boolean);
       return `${step.isOptional ? "try to " : ""}undo ${changes.join(" and ")} of ${step.from}`;
     }
+    case "protect":
+      return step.isOptional ? "try to protect" : "protect";
     case "report":
       return `${step.chart.metadata.namespace} ${step.outcome.reason}`;
     case "addFinalizer":
@@ -112,36 +116,46 @@ const DELETED = chart("old", "Installed", { isDeleted: true });
 const INVALID = { spec: { chart: null } };
 const FORCED = [chart("new", "HelmFailed", { spec: { forceConflicts: true } })];
 
+const UNMANAGED = { "helmcharts.helm.cattle.io/unmanaged": "true" };
+
 const CASES: Record<string, [charts: HelmChart[], revisions: string[], plan: string]> = {
   "a release without charts is left alone": [[], ["failed a"], "; done"],
   "a new chart is installed": [NEW, [], "new addFinalizer, new Running, install; again"],
   "it is Ready when helm has succeeded": [
     RUNNING,
     ["deployed b"],
-    "forget hooks, new Installed; done",
+    "forget hooks, try to protect, new Installed; done",
   ],
   "a restart changes nothing": [READY, ["failed a", "deployed -"], "new Installed; done"],
   "a user's rollback stays": [READY, ["superseded b", "deployed a"], "new Installed; done"],
-  "a changed chart is upgraded": [CHANGED, ["deployed a"], "new Running, upgrade; again"],
+  "a changed chart is upgraded": [CHANGED, ["deployed a"], "new Running, protect, upgrade; again"],
   "a lost release is installed again": [READY, [], "new Running, install; again"],
   "an invalid chart gets no finalizer": [[chart("new", "", INVALID)], [], "new InvalidSpec; done"],
   "conflicts are forced on request": [
     FORCED,
     ["deployed a ssa"],
-    "new Running, upgrade --force-conflicts; again",
+    "new Running, protect, upgrade --force-conflicts; again",
   ],
-  "a release of Helm 3 has no conflicts": [FORCED, ["deployed a"], "new Running, upgrade; again"],
+  "a release of Helm 3 has no conflicts": [
+    FORCED,
+    ["deployed a"],
+    "new Running, protect, upgrade; again",
+  ],
 
-  "a failed installation is not upgraded": [FAILED, ["failed b"], "new Running, install; again"],
+  "a failed installation is not upgraded": [
+    FAILED,
+    ["failed b"],
+    "new Running, protect, install; again",
+  ],
   "a retry skips the pre-install hooks that have succeeded": [
     FAILED,
     ["failed b hooks"],
-    "new Running, install --no-hooks; again",
+    "new Running, protect, install --no-hooks; again",
   ],
   "a longer timeout does not repeat them": [
     [chart("new", "HelmFailed", { spec: { timeout: "1h" } })],
     ["failed b hooks interrupted"],
-    "new Running, install --no-hooks; again",
+    "new Running, protect, install --no-hooks; again",
   ],
   "a chart that was replaced under its URL is not Ready without them": [
     RUNNING,
@@ -151,19 +165,23 @@ const CASES: Record<string, [charts: HelmChart[], revisions: string[], plan: str
   "such a chart repeats them": [
     FAILED,
     ["failed b hooks longer", "failed b hooks resumed repacked interrupted"],
-    "new Running, install; again",
+    "new Running, protect, install; again",
   ],
-  "other values repeat them": [FAILED, ["failed a hooks"], "new Running, install; again"],
-  "their failure repeats them": [FAILED, ["failed b hooks early"], "new Running, install; again"],
+  "other values repeat them": [FAILED, ["failed a hooks"], "new Running, protect, install; again"],
+  "their failure repeats them": [
+    FAILED,
+    ["failed b hooks early"],
+    "new Running, protect, install; again",
+  ],
   "their interruption repeats them": [
     FAILED,
     ["failed b firstHookRuns interrupted"],
-    "new Running, install; again",
+    "new Running, protect, install; again",
   ],
   "the post-install hooks follow": [
     RUNNING,
     ["deployed b hooks resumed"],
-    "forget hooks, run hooks, forget hooks, v1 deployed, new Installed; done",
+    "forget hooks, run hooks, forget hooks, v1 deployed, try to protect, new Installed; done",
   ],
   "if they fail, the installation has failed": [
     FAILED,
@@ -174,32 +192,32 @@ const CASES: Record<string, [charts: HelmChart[], revisions: string[], plan: str
   "a success undoes the failed attempts": [
     RUNNING,
     ["failed a", "failed c early", "deployed b"],
-    "undo fields and objects of a, delete v1, delete v2, forget hooks, new Installed; done",
+    "undo fields and objects of a, delete v1, delete v2, forget hooks, try to protect, new Installed; done",
   ],
   "server-side apply removes their fields itself": [
     RUNNING,
     ["superseded c ssa", "failed a ssa", "deployed b ssa"],
-    "undo objects of a, delete v2, forget hooks, new Installed; done",
+    "undo objects of a, delete v2, forget hooks, try to protect, new Installed; done",
   ],
   "failures of earlier releases of Balsa stay": [
     RUNNING,
     ["failed -", "deployed b"],
-    "forget hooks, new Installed; done",
+    "forget hooks, try to protect, new Installed; done",
   ],
   "a retry first removes their fields, and deletes no object": [
     FAILED,
     ["failed a", "failed b"],
-    "new Running, try to undo fields of a, install; again",
+    "new Running, try to undo fields of a, protect, install; again",
   ],
   "it changes nothing before the first hooks have succeeded": [
     FAILED,
     ["deployed c", "failed a", "failed b early"],
-    "new Running, upgrade; again",
+    "new Running, protect, upgrade; again",
   ],
   "repeated attempts don't accumulate": [
     FAILED,
     ["failed a ssa", "failed b early", "failed b longer", "failed b", "failed b ssa"],
-    "new Running, delete v2, delete v4, install; again",
+    "new Running, delete v2, delete v4, protect, install; again",
   ],
 
   "a killed helm has failed": [
@@ -227,7 +245,7 @@ const CASES: Record<string, [charts: HelmChart[], revisions: string[], plan: str
   "it does not matter in a healthy release": [
     CHANGED,
     ["deployed a unreadable"],
-    "new Running, upgrade; again",
+    "new Running, protect, upgrade; again",
   ],
 
   "a moved chart takes over without helm": [
@@ -238,12 +256,12 @@ const CASES: Record<string, [charts: HelmChart[], revisions: string[], plan: str
   "the other chart is not Ready while helm changes the release": [
     [chart("old", "Installed", { spec: specOf("a") }), ...NEW],
     ["deployed a"],
-    "new addFinalizer, old Superseded, new Running, upgrade; again",
+    "new addFinalizer, old Superseded, new Running, protect, upgrade; again",
   ],
   "the chart that was changed last manages the release": [
     [chart("old", "Superseded", { was: "a" }), chart("new", "Installed", { spec: specOf("c") })],
     ["deployed c"],
-    "new Superseded, old Running, upgrade; again",
+    "new Superseded, old Running, protect, upgrade; again",
   ],
   "a deleted chart leaves the release to the other one": [
     [DELETED, ...READY],
@@ -258,12 +276,37 @@ const CASES: Record<string, [charts: HelmChart[], revisions: string[], plan: str
   "the last chart uninstalls it": [
     [DELETED],
     ["superseded a", "deployed b"],
-    "old Running, forget hooks, uninstall, old removeFinalizer; done",
+    "old Running, forget hooks, protect, uninstall, old removeFinalizer; done",
   ],
   "with the objects that a failed revision does not have": [
     [DELETED],
     ["deployed c", "failed a", "failed b"],
-    "old Running, forget hooks, undo objects of c, undo objects of a, uninstall, old removeFinalizer; done",
+    "old Running, forget hooks, protect, undo objects of c, undo objects of a, uninstall, old removeFinalizer; done",
+  ],
+  "an unmanaged chart is not installed": [
+    [chart("new", "Unmanaged", { metadata: { annotations: UNMANAGED, finalizers: [] } })],
+    [],
+    "; done",
+  ],
+  "it lets go of its release": [
+    [chart("new", "Installed", { metadata: { annotations: UNMANAGED } }), DELETED],
+    ["deployed b"],
+    "v1 deployed, new Unmanaged, new removeFinalizer, old removeFinalizer; again",
+  ],
+  "so does a chart of another controller": [
+    [chart("new", "", {
+      metadata: { annotations: { "helmcharts.cattle.io/managed-by": "other" } },
+    })],
+    [],
+    "new Unmanaged; again",
+  ],
+  "an orphaning deletion uninstalls nothing": [
+    [chart("new", "Installed", {
+      isDeleted: true,
+      metadata: { finalizers: [FINALIZER, "orphan"] },
+    })],
+    ["deployed -"],
+    "new Unmanaged, new removeFinalizer; again",
   ],
   "a chart without the finalizer uninstalls nothing": [
     [chart("new", "", { isDeleted: true })],
@@ -275,7 +318,7 @@ const CASES: Record<string, [charts: HelmChart[], revisions: string[], plan: str
 for (const [name, [charts, revisions, plan]] of Object.entries(CASES)) {
   Deno.test(name, () => {
     const state = { charts, revisions: revisions.map(revision).reverse(), nowMillis: NOW };
-    const { next, steps } = planRelease(state);
+    const { next, steps } = planRelease({ ...state, hasKeptHook: false });
     assert.equal(`${steps.map(describe).join(", ")}; ${next}`, plan);
   });
 }

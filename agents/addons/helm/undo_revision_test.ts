@@ -11,7 +11,6 @@ import {
   withMetadata,
 } from "../../../tests/fakes/manifest_objects.ts";
 import type { KubeObject } from "../../api/meta.ts";
-import { internalError } from "../../api/status.ts";
 import type { Client } from "../../client/client.ts";
 import { findServedKind } from "../../client/find_resource.ts";
 import { createInProcessClient } from "../../client/in_process.ts";
@@ -25,7 +24,6 @@ type Objects = readonly KubeObject[];
 const CHART = chart("db", { targetNamespace: "default" });
 
 class Cluster {
-  readonly warnings: string[] = [];
   readonly #client: Client;
 
   constructor(api: RealApi) {
@@ -61,15 +59,10 @@ class Cluster {
     });
   }
 
-  rejectPatches(): void {
-    this.#client.patch = () => Promise.reject(internalError("a webhook is down"));
-  }
-
   undo(from: Objects, to: Objects): Promise<readonly string[]> {
     const texts = { from: formatObjects(from), to: formatObjects(to) };
     const step = { kind: "undo", deletes: true, patches: true, isOptional: false } as const;
-    const warn = (message: string) => this.warnings.push(message);
-    return undoRevision({ ...step, ...texts }, CHART, { client: this.#client, warn });
+    return undoRevision({ ...step, ...texts }, CHART, { client: this.#client, warn: assert.fail });
   }
 }
 
@@ -79,61 +72,34 @@ const DATA = claim("data");
 const VOLUME = objectOf("v1 PersistentVolume", "disk", {
   spec: { accessModes: ["ReadWriteOnce"], capacity: { storage: "1Gi" }, hostPath: { path: "/d" } },
 });
-const WIDGET = objectOf("example.com/v1 Widget", "a");
 const WRITER = job("a", {}, {
   volumes: [{ name: "v", persistentVolumeClaim: { claimName: "data" } }],
   imagePullSecrets: [{ name: "login" }],
 });
 
-/** An object of the failed revision, and one that needs it: of the last revision, or of a user. */
-const NEEDED: Record<string, [part: KubeObject, remaining: Objects, ofUser: Objects]> = {
-  "a claim that the release still mounts": [DATA, [WRITER], []],
-  "a Secret that the release still uses": [LOGIN, [WRITER], []],
-  "a volume of the release's claim": [VOLUME, [{
-    ...DATA,
-    spec: { ...DATA.spec, volumeName: "disk" },
-  }], []],
-  "a namespace with objects of the release": [
-    SHOP,
-    [withMetadata(LOGIN, { namespace: "shop" })],
-    [],
-  ],
-  "a namespace with a user's claim": [SHOP, [], [withMetadata(claim("c"), { namespace: "shop" })]],
-  "a definition with objects of the release": [definitionOf("Widget", []), [WIDGET], []],
-  "a definition with a user's object": [definitionOf("Widget", []), [], [WIDGET]],
-};
-for (const [name, [part, remaining, ofUser]] of Object.entries(NEEDED)) {
-  apiTest(`${name} stays, and is listed until the release has it again`, async (api) => {
+for (const part of [DATA, VOLUME, SHOP, definitionOf("Widget", [])]) {
+  apiTest(`a ${part.kind} stays, and is listed until the release has it again`, async (api) => {
     const cluster = new Cluster(api);
-    for (const one of [part, ...remaining]) await cluster.create(one, ownershipOf(CHART));
-    for (const one of ofUser) await cluster.create(one);
-    await cluster.deploy(1, remaining);
-    assert.deepEqual(await cluster.undo([part, ...remaining], remaining), []);
+    await cluster.create(part, ownershipOf(CHART));
+    await cluster.deploy(1, []);
+    assert.deepEqual(await cluster.undo([part], []), []);
     assert(await cluster.find(part));
-    assert.match(cluster.warnings.join(), /of an earlier revision stays for/);
     const [{ objects, reason }, ...others] = await cluster.kept();
     assert.match(objects.join(), new RegExp(`^${part.kind} (default/)?${part.metadata.name}$`));
-    assert.match(reason, /^left by an earlier revision of Helm release default\/db, for \w+ /);
+    assert.match(reason, /^left by Helm release default\/db;/);
     assert.deepEqual(others, []);
-    await cluster.deploy(2, [part, ...remaining]);
+    await cluster.deploy(2, [part]);
     assert.deepEqual(await cluster.kept(), []);
   });
 }
 
-apiTest("a rejected label of a kept object does not fail the release", async (api) => {
+apiTest("other objects are deleted, except a Secret that the release still uses", async (api) => {
   const cluster = new Cluster(api);
-  for (const one of [DATA, WRITER]) await cluster.create(one, ownershipOf(CHART));
-  cluster.rejectPatches();
-  assert.deepEqual(await cluster.undo([DATA, WRITER], [WRITER]), []);
-  assert.match(cluster.warnings.join(), /status can't list PersistentVolumeClaim default\/data/);
-});
-
-apiTest("objects that only the failed revision used are deleted", async (api) => {
-  const cluster = new Cluster(api);
-  const parts = [SHOP, LOGIN, claim("data"), WRITER];
-  for (const one of parts) await cluster.create(one, ownershipOf(CHART));
-  assert.deepEqual(await cluster.undo(parts, [job("login")]), []);
-  for (const one of parts) assert.equal(await cluster.find(one), undefined);
+  for (const one of [LOGIN, WRITER]) await cluster.create(one, ownershipOf(CHART));
+  assert.deepEqual(await cluster.undo([LOGIN, WRITER], [WRITER]), []);
+  assert(await cluster.find(LOGIN));
+  assert.deepEqual(await cluster.undo([LOGIN, WRITER], [job("login")]), []);
+  for (const one of [LOGIN, WRITER]) assert.equal(await cluster.find(one), undefined);
 });
 
 apiTest("a rejected change of an immutable field needs no undo", async (api) => {

@@ -4,15 +4,33 @@
  */
 import { createHash } from "node:crypto";
 import type { KubeObject } from "../../api/meta.ts";
-import {
-  type ManifestRecord,
-  NO_RECORD,
-  type ObjectReference,
-  withDropped,
-} from "./plan_manifests.ts";
+import { identityOf, type ObjectReference } from "./object_reference.ts";
 
 export const LABEL = "balsa.dev/manifest";
 const SLUG_LENGTH = 60;
+
+/** An object of a file. */
+export interface Entry extends ObjectReference {
+  readonly uid?: string;
+  /** Of the applied version; absent = not recorded. */
+  readonly checksum?: string;
+  /** It is not applied yet, unless a crash has prevented recording that. */
+  readonly isIntended?: boolean;
+  /** The file no longer names it. */
+  readonly isRemoved?: boolean;
+  /** Why it stays although the file does not name it. */
+  readonly kept?: string;
+}
+
+export interface ManifestRecord {
+  /** Of the file's text; empty = it is not applied, or only partly. */
+  readonly checksum: string;
+  readonly entries: readonly Entry[];
+  /** The problem of the file; empty = none. */
+  readonly problem: string;
+}
+
+export const NO_RECORD: ManifestRecord = { checksum: "", entries: [], problem: "" };
 
 /** A stored record, with its file and server. */
 export interface StoredRecord {
@@ -38,23 +56,25 @@ export function recordName(server: string, file: string): string {
   return `manifest-${slug}-${hash}`.replace(/--+/g, "-");
 }
 
+/**
+ * 1.4.0 deletes what is in `dropped`, data too. It does not know `removed`, so after a return to it
+ * those objects stay.
+ */
 export function formatRecord(server: string, file: string, record: ManifestRecord): KubeObject {
-  const { checksum, dropped, intended = [], objects, problem } = record;
+  const { checksum, entries, problem } = record;
+  const lists = Object.groupBy(
+    entries,
+    ({ isIntended, isRemoved }) => isRemoved ? "removed" : isIntended ? "intended" : "objects",
+  );
+  const [objects, intended, removed] = [lists.objects, lists.intended, lists.removed]
+    .map((list) => JSON.stringify(list ?? []));
   const name = recordName(server, file);
   return {
     apiVersion: "v1",
     kind: "ConfigMap",
     metadata: { name, namespace: "kube-system", labels: { [LABEL]: "true" } },
-    data: {
-      server,
-      file,
-      checksum,
-      objects: JSON.stringify(objects),
-      dropped: JSON.stringify(dropped),
-      ...intended.length > 0 && { intended: JSON.stringify(intended) },
-      problem,
-    },
-  } as KubeObject;
+    data: { server, file, checksum, objects, intended, removed, dropped: "[]", problem },
+  };
 }
 
 /** @returns null for a ConfigMap that is not such a record */
@@ -63,22 +83,30 @@ export function parseRecord({ data, metadata }: KubeObject): StoredRecord | null
     Record<string, string | undefined>
   >;
   if (file === undefined) return null;
-  const objects = referencesIn(lists.objects);
-  const dropped = referencesIn(lists.dropped);
-  const intended = referencesIn(lists.intended) ?? [];
-  const record = objects === null || dropped === null
-    ? NO_RECORD
-    : { checksum, objects, dropped, problem, ...intended.length > 0 && { intended } };
-  return { name: metadata.name!, file, server, record };
+  const entries = distinct([
+    ...entriesIn(lists.objects),
+    ...entriesIn(lists.intended).map((one) => ({ ...one, isIntended: true })),
+    ...[lists.dropped, lists.removed].flatMap(entriesIn).map((x) => ({ ...x, isRemoved: true })),
+  ]);
+  return { name: metadata.name!, file, server, record: { checksum, entries, problem } };
 }
 
-function referencesIn(text = "[]"): readonly ObjectReference[] | null {
+/** An object whose unknown fields an earlier release has ignored is not applied as declared. */
+function entriesIn(text = "[]"): readonly Entry[] {
   try {
     const value: unknown = JSON.parse(text);
-    return Array.isArray(value) && value.every(isReference) ? value : null;
+    if (!Array.isArray(value) || !value.every(isReference)) return [];
+    return value.map(({ ignored, ...one }: Entry & { ignored?: unknown }) =>
+      ignored === undefined ? one : { ...one, checksum: "" }
+    );
   } catch {
-    return null;
+    return [];
   }
+}
+
+/** The first entry of each object. */
+function distinct(entries: readonly Entry[]): readonly Entry[] {
+  return [...Map.groupBy(entries, identityOf).values()].map(([first]) => first);
 }
 
 function isReference(value: unknown): value is ObjectReference {
@@ -101,5 +129,5 @@ export function isOwn(
 
 /** Merges two records of one file: the newer one, with the objects of both. */
 export function mergeRecords(newer: ManifestRecord, older: ManifestRecord): ManifestRecord {
-  return withDropped(newer, [...older.objects, ...older.dropped]);
+  return { ...newer, entries: distinct([...newer.entries, ...older.entries]) };
 }

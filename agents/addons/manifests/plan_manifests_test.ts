@@ -3,21 +3,17 @@
  * records.
  */
 import assert from "node:assert/strict";
-import { formatRecord, parseRecord, recordName } from "./manifest_records.ts";
 import {
-  droppedObjects,
-  identityOf,
-  type ManifestFile,
+  type Entry,
+  formatRecord,
   type ManifestRecord,
-  manifestsAmong,
   NO_RECORD,
-  type ObjectReference,
-  objectsToApply,
-  recordOf,
-  runsOnce,
-  unnamedObjects,
-} from "./plan_manifests.ts";
-import { parseInSlices, parseSteps } from "./read_manifests.ts";
+  parseRecord,
+  recordName,
+} from "./manifest_records.ts";
+import { identityOf, type ObjectReference } from "./object_reference.ts";
+import { type ManifestFile, planManifests, PRUNE_MILLIS, runsOnce } from "./plan_manifests.ts";
+import { manifestsAmong, parseInSlices, parseSteps } from "./read_manifests.ts";
 
 function parseManifest(file: string, text: string): ManifestFile {
   const steps = parseSteps(file, text);
@@ -41,69 +37,56 @@ const document = (text: string): string => {
 const file = (...objects: string[]): ManifestFile =>
   parseManifest("x.yaml", objects.map(document).join(""));
 
-/** The record after the file was applied, which previously had these objects. */
-const recordFor = (content: ManifestFile, ...objects: string[]): ManifestRecord =>
-  recordOf(content, { ...NO_RECORD, objects: objects.map(reference) }, {
-    applied: content.objects.map(({ reference }) => reference),
-    problems: [],
-  });
+/** The record of objects that were applied in their current version. */
+const recordFor = (...objects: string[]): ManifestRecord => ({
+  ...NO_RECORD,
+  entries: objects.map((one): Entry => ({ ...reference(one), checksum: "current" })),
+});
 
-/** Names of the objects that would be deleted without further changes. */
-function unnamed(
+/** The names of the objects to apply and to remove. All objects exist, except `missing`. */
+function plan(
   files: Record<string, ManifestFile>,
   records: Record<string, ManifestRecord>,
-): readonly string[] {
-  const all = new Map(Object.entries(files));
-  const dropped = droppedObjects(all, new Map(Object.entries(records)));
-  return unnamedObjects(all, Object.values(records), dropped).map(({ name }) => name);
+  quietMillis: number | null = PRUNE_MILLIS,
+): string {
+  const observed = Object.entries(files).map(([path, content]) => {
+    const objects = content.objects
+      .map((one) => ({ ...one, checksum: "current", isApplied: one.reference.name !== "missing" }));
+    return [path, { ...content, objects }] as const;
+  });
+  const state = { files: new Map(observed), records: new Map(Object.entries(records)) };
+  return planManifests({ ...state, foreign: [], quietMillis }).flatMap(({ apply, remove }) => [
+    ...apply.map((one) => `apply ${one.reference.name}`),
+    ...remove.map(({ name }) => `remove ${name}`),
+  ]).join(", ");
 }
 
-Deno.test("an object is dropped if it was removed from its file, regardless of its API version", () => {
-  const now = file("v1 Service a web", "apps/v1 Deployment b web", "policy/v1 X a b");
-  const before = recordFor(
-    now,
-    ...["v1 Service a web", "apps/v1 Deployment a old", "policy/v1beta1 X a b"],
-  );
-  assert.deepEqual(unnamed({ "a.yaml": now }, { "a.yaml": before }), ["old"]);
+Deno.test("an object is removed once the files are quiet, regardless of its API version", () => {
+  const a = file("v1 Service a web", "policy/v1 X a b");
+  const records = {
+    a: recordFor("v1 Service a web", "apps/v1 Deployment a old", "policy/v1beta1 X a b"),
+  };
+  assert.equal(plan({ a }, records), "remove old");
+  for (const quiet of [PRUNE_MILLIS - 1, null]) assert.equal(plan({ a }, records, quiet), "");
 });
 
 Deno.test("an object is kept while another file, or its record, contains it", () => {
-  const [empty, moved] = [file(), file("v1 Namespace  shop")];
-  const record = recordFor(empty, "v1 Namespace  shop");
-  assert.deepEqual(unnamed({ a: empty }, { a: record }), ["shop"]);
-  assert.deepEqual(unnamed({ a: empty, b: moved }, { a: record }), []);
-  // b was deleted, or can't be applied completely.
-  assert.deepEqual(
-    unnamed({ a: empty }, { a: record, b: recordFor(moved, "v1 Namespace  shop") }),
-    [],
-  );
-  const broken = parseManifest("b", "kind: [\nname: shop\n");
-  assert.notEqual(broken.problem, "");
-  assert.deepEqual(unnamed({ a: empty, b: broken }, { a: record }), []);
-});
-
-Deno.test("a namespace is kept while a file contains objects in it", () => {
-  const inside = file("v1 ConfigMap shop prices");
-  const record = recordFor(file(), "v1 Namespace  shop", "v1 Namespace  other");
-  assert.deepEqual(unnamed({ a: file(), b: inside }, { a: record }), ["other"]);
+  const [a, record] = [file(), recordFor("v1 Service a shop")];
+  assert.equal(plan({ a }, { a: record }), "remove shop");
+  assert.equal(plan({ a, b: file("v1 Service a shop") }, { a: record }), "");
+  assert.equal(plan({ a }, { a: record, deleted: record }), "");
+  assert.equal(plan({ a, b: parseManifest("b", "kind: [\nname: shop\n") }, { a: record }), "");
 });
 
 Deno.test("cluster-scoped custom resources are found with any namespace in the manifest", () => {
-  const content = file("example.com/v1 Zone shop eu");
-  const record = recordFor(content, "example.com/v1 Zone  eu");
-  assert.deepEqual(unnamed({ a: content }, { a: record }), []);
-  assert.deepEqual(objectsToApply(content, record, () => false), []);
+  const a = file("example.com/v1 Zone shop eu");
+  assert.equal(plan({ a }, { a: recordFor("example.com/v1 Zone  eu") }), "");
 });
 
-Deno.test("of an unchanged file only new and absent objects are applied", () => {
-  const content = file("v1 ConfigMap a one", "v1 ConfigMap a two", "v1 ConfigMap a three");
-  const applied = recordFor(content);
-  const record = { ...applied, objects: applied.objects.slice(0, 2) };
-  const names = (before: ManifestRecord) =>
-    objectsToApply(content, before, ({ reference }) => reference.name === "two")
-      .map(({ reference }) => reference.name);
-  assert.deepEqual(names(record), ["two", "three"]);
-  assert.deepEqual(names({ ...record, checksum: "" }), ["two", "three"]);
+Deno.test("only new and missing objects are applied, and before any is removed", () => {
+  const a = file("v1 ConfigMap a one", "v1 ConfigMap a missing", "v1 ConfigMap a new");
+  const record = recordFor("v1 ConfigMap a one", "v1 ConfigMap a missing", "v1 ConfigMap a old");
+  assert.equal(plan({ a }, { a: record }), "apply missing, apply new");
 });
 
 Deno.test("completed Jobs and pods are not run again", () => {
@@ -135,15 +118,19 @@ Deno.test("each path has its own record, with any characters", () => {
 });
 
 Deno.test("a record is read unchanged, and other ConfigMaps are ignored", () => {
-  const [objects, dropped] = [[reference("v1 Pod a b")], [reference("v1 Pod a c")]];
-  const record = { checksum: "abc", objects, dropped, problem: "line 3: no" };
-  const stored = parseRecord(formatRecord("s1", "apps/Web app.yaml", record));
+  const entries = [{}, { isIntended: true }, { isRemoved: true }]
+    .map((state, at) => ({ ...reference(`v1 Pod a p${at}`), ...state }));
+  const record = { checksum: "abc", entries, problem: "line 3: no" };
+  const formatted = formatRecord("s1", "apps/Web app.yaml", record);
+  const { dropped, intended, objects } = formatted.data;
+  assert.doesNotMatch(dropped + intended + objects, /p2/, "1.4.0 would delete it");
+  const stored = parseRecord(formatted);
   const name = recordName("s1", "apps/Web app.yaml");
   assert.deepEqual(stored, { name, file: "apps/Web app.yaml", server: "s1", record });
   assert.equal(parseRecord({ metadata: { name: "x" } }), null);
   for (const objects of ["{", "{}", "[1]", '[{"kind":"Pod"}]']) {
     const data = { file: "a.yaml", checksum: "abc", objects };
-    assert.deepEqual(parseRecord({ metadata: { name: "x" }, data })?.record, NO_RECORD);
+    assert.deepEqual(parseRecord({ metadata: { name: "x" }, data })?.record.entries, []);
   }
 });
 

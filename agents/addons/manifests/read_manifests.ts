@@ -5,14 +5,8 @@ import { findKind } from "../../api/resources.ts";
 import { objectsIn } from "../../api/text/manifest_objects.ts";
 import { systemClock, turnsOf } from "../../machine/clock.ts";
 import { type DatedText, fileProblem, readDatedText } from "../../machine/text_file.ts";
-import {
-  identitiesOf,
-  isHidden,
-  type ManifestFile,
-  type ManifestObject,
-  manifestsAmong,
-  type ObjectReference,
-} from "./plan_manifests.ts";
+import { identitiesOf, type ObjectReference } from "./object_reference.ts";
+import type { ManifestFile, ManifestObject } from "./plan_manifests.ts";
 
 const TENANT = { user: { name: "manifests" }, namespace: "" };
 const MISNAMED = "the file's name is not valid UTF-8; rename the file";
@@ -57,6 +51,21 @@ export async function readManifests(directory: string): Promise<DirectoryReading
   return { files, problems };
 }
 
+/** Whether a file of the directory contains manifests; a file NAME.skip next to it excludes it. */
+export function manifestsAmong(paths: readonly string[]): readonly string[] {
+  const all = new Set(paths);
+  return paths.filter((path) =>
+    /\.(ya?ml|json)$/i.test(path) && !isHidden(path) && !all.has(`${path}.skip`)
+  ).sort();
+}
+
+/**
+ * Editors and file managers create such files next to their documents: `.#app.yaml`, `._app.yaml`.
+ */
+function isHidden(path: string): boolean {
+  return path.split("/").some((name) => name.startsWith("."));
+}
+
 /** Links to directories count as directories. */
 async function isDirectory(
   path: string,
@@ -75,6 +84,8 @@ export function checksumOf(text: string): string {
   return createHash("sha256").update(text).digest("hex");
 }
 
+const objectChecksums = new WeakMap<object, string>();
+
 /** Independent of the order of fields, and of whether the default namespace is written. */
 export function checksumOfObject({ object, reference: { namespace } }: ManifestObject): string {
   const inOrder = (_name: string, value: unknown): unknown => {
@@ -83,7 +94,10 @@ export function checksumOfObject({ object, reference: { namespace } }: ManifestO
     return Object.fromEntries(Object.entries(value).sort(([a], [b]) => a < b ? -1 : 1));
   };
   const metadata = { ...object.metadata, namespace };
-  return checksumOf(JSON.stringify({ ...object, metadata }, inOrder));
+  if (!objectChecksums.has(object)) {
+    objectChecksums.set(object, checksumOf(JSON.stringify({ ...object, metadata }, inOrder)));
+  }
+  return objectChecksums.get(object)!;
 }
 
 /**

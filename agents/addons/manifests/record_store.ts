@@ -1,19 +1,20 @@
 /** Reads and writes the records of one server. */
-import { semanticEqual } from "../../api/json_values.ts";
 import { configMaps } from "../../api/resources.ts";
 import { ApiError } from "../../api/status.ts";
 import type { Client } from "../../client/client.ts";
-import { apply } from "./cluster_objects.ts";
 import {
   formatRecord,
   isOwn,
   LABEL,
+  type ManifestRecord,
   mergeRecords,
   parseRecord,
   recordName,
   type StoredRecord,
 } from "./manifest_records.ts";
-import { type ManifestRecord, NO_RECORD } from "./plan_manifests.ts";
+
+/** Not the manager of 1.4.0, whose writes would then remove the keys that it does not know. */
+const MANAGER = "balsa-manifest-records";
 
 /** Deletes the records of a server that was removed from the cluster; its objects are kept. */
 export async function forgetRecords(client: Client, server: string): Promise<void> {
@@ -34,59 +35,43 @@ async function removeRecord(client: Client, name: string): Promise<void> {
   });
 }
 
-export class RecordStore {
-  readonly #client: Client;
-  readonly #server: string;
-  readonly #own = new Map<string, ManifestRecord>();
-  /** Records that this server might have to continue; null = not read yet. */
-  #others: readonly StoredRecord[] | null = null;
-
-  /** @param server name of this server; empty = there is no other server */
-  constructor(client: Client, server: string) {
-    this.#client = client;
-    this.#server = server;
+/**
+ * Continues the records that this server had under another name.
+ * @param server name of this server; empty = there is no other server
+ * @returns its records by file, and those of other servers
+ */
+export async function readRecords(
+  client: Client,
+  server: string,
+  hasFile: (file: string) => boolean,
+): Promise<{ records: ReadonlyMap<string, ManifestRecord>; foreign: readonly StoredRecord[] }> {
+  const { current = [], foreign = [], renamed = [] } = Object.groupBy(
+    await listRecords(client),
+    (one) => {
+      if (one.name === recordName(server, one.file)) return "current";
+      return isOwn(one, server, hasFile) ? "renamed" : "foreign";
+    },
+  );
+  const records = new Map(current.map(({ file, record }) => [file, record]));
+  for (const { file, name, record } of renamed) {
+    records.set(file, mergeRecords(records.get(file) ?? record, record));
+    await saveRecord(client, server, file, records.get(file)!);
+    await removeRecord(client, name);
   }
+  return { records, foreign };
+}
 
-  /** By file. */
-  get own(): ReadonlyMap<string, ManifestRecord> {
-    return this.#own;
-  }
-
-  of(file: string): ManifestRecord {
-    return this.#own.get(file) ?? NO_RECORD;
-  }
-
-  /**
-   * Continues the records of this server and of earlier versions. A record with an old name is
-   * renamed.
-   */
-  async adopt(hasFile: (file: string) => boolean): Promise<void> {
-    this.#others ??= await listRecords(this.#client);
-    const adopted = this.#others.filter((one) => isOwn(one, this.#server, hasFile));
-    const isCurrent = ({ file, name }: StoredRecord) => name === recordName(this.#server, file);
-    for (const { file, record } of adopted.filter(isCurrent)) this.#own.set(file, record);
-    for (const { file, name, record } of adopted.filter((one) => !isCurrent(one))) {
-      const newer = this.#own.get(file);
-      await this.save(file, newer === undefined ? record : mergeRecords(newer, record));
-      await removeRecord(this.#client, name);
-    }
-    this.#others = this.#others.filter((one) => !adopted.includes(one));
-  }
-
-  /** Current records of other servers. */
-  async foreign(): Promise<readonly StoredRecord[]> {
-    const own = new Set([...this.#own.keys()].map((file) => recordName(this.#server, file)));
-    return (await listRecords(this.#client)).filter(({ name }) => !own.has(name));
-  }
-
-  async save(file: string, record: ManifestRecord): Promise<void> {
-    if (semanticEqual(this.#own.get(file), record)) return;
-    await apply(this.#client, configMaps, formatRecord(this.#server, file, record));
-    this.#own.set(file, record);
-  }
-
-  async forget(file: string): Promise<void> {
-    await removeRecord(this.#client, recordName(this.#server, file));
-    this.#own.delete(file);
-  }
+/** @param record null deletes it */
+export async function saveRecord(
+  client: Client,
+  server: string,
+  file: string,
+  record: ManifestRecord | null,
+): Promise<void> {
+  const name = recordName(server, file);
+  if (record === null) return await removeRecord(client, name);
+  const body = formatRecord(server, file, record);
+  const patch = { type: "application/apply-patch+yaml", body } as const;
+  const options = { fieldManager: MANAGER, force: true };
+  await client.patch(configMaps, { namespace: "kube-system", name }, patch, options);
 }

@@ -2,7 +2,6 @@
  * Tests of the manifests directory with a real API server: upgrades, data of users, other servers.
  */
 import assert from "node:assert/strict";
-import { gzipSync } from "node:zlib";
 import { ADMIN, apiTest, type RealApi } from "../../../tests/fakes/api_server.ts";
 import { definitionOf } from "../../../tests/fakes/generic_chart.ts";
 import {
@@ -10,30 +9,30 @@ import {
   claim,
   formatObjects,
   job,
+  mounting,
   objectOf,
+  ownedBy,
   withMetadata,
+  workload,
 } from "../../../tests/fakes/manifest_objects.ts";
 import type { KubeObject } from "../../api/meta.ts";
 import {
   configMaps,
-  cronJobs,
   customResourceDefinitions,
   deployments,
   jobs,
   namespaces,
-  persistentVolumeClaims,
-  pods,
   resourceQuotas,
   secrets,
-  serviceAccounts,
 } from "../../api/resources.ts";
+import { internalError } from "../../api/status.ts";
 import { findServedKind } from "../../client/find_resource.ts";
 import { createInProcessClient } from "../../client/in_process.ts";
 import { observeKeptObjects } from "../../operations/status/kept_objects.ts";
-import { HELM_CHART_DEFINITION, helmCharts } from "../helm/helm_chart.ts";
-import { CONTENTS } from "../helm/revisions.ts";
+import { manifestProblems } from "../../operations/status/manifest_problems.ts";
+import { CONTENTS, encode } from "../helm/revisions.ts";
 import { checksumOf, readManifests } from "./read_manifests.ts";
-import { forgetRecords } from "./record_store.ts";
+import { forgetRecords, listRecords } from "./record_store.ts";
 import { Manifests } from "./run_manifests.ts";
 
 const RECORDS = { namespace: "kube-system", labelSelector: "balsa.dev/manifest" };
@@ -89,8 +88,28 @@ class Server {
     return kept.map(({ objects, reason }) => `${objects.join(", ")}: ${reason}`).sort();
   }
 
-  isDeleted(name: string): boolean {
-    return this.logged.some((one) => one.startsWith("deleted") && one.includes(`"${name}"`));
+  async problems(): Promise<readonly string[]> {
+    return manifestProblems(await listRecords(this.client)).map(({ what }) => what);
+  }
+
+  /** @returns undefined if it is deleted */
+  async find(object: KubeObject): Promise<KubeObject | undefined> {
+    const { items } = await this.client.list((await findServedKind(this.client, object))!);
+    const found = items.find(({ metadata }) => metadata.name === object.metadata.name);
+    if (found === undefined || found.metadata.deletionTimestamp !== undefined) return undefined;
+    return { ...found, apiVersion: object.apiVersion, kind: object.kind };
+  }
+
+  /** The names of those that exist. */
+  async existing(objects: readonly KubeObject[]): Promise<readonly string[]> {
+    const found = await Promise.all(objects.map((one) => this.find(one)));
+    return found.flatMap((one) => one?.metadata.name ?? []);
+  }
+
+  async create(object: KubeObject): Promise<KubeObject> {
+    const placed = withMetadata(object, { namespace: "default" });
+    await this.client.create((await findServedKind(this.client, object))!, structuredClone(placed));
+    return (await this.find(object))!;
   }
 
   async names(): Promise<readonly string[]> {
@@ -146,28 +165,6 @@ apiTest(
   },
 );
 
-apiTest(
-  "a namespace is deleted two minutes after it was removed from the last file",
-  async (api) => {
-    const server = new Server(api);
-    const shop = "apiVersion: v1\nkind: Namespace\nmetadata: {name: shop}\n";
-    server.files.set("a.yaml", shop);
-    await server.pass(3);
-    server.files.set("a.yaml", "# moved\n");
-    await server.pass(100);
-    const found = async () =>
-      (await server.client.get<KubeObject>(namespaces, { name: "shop" })).metadata
-        .deletionTimestamp;
-    assert.equal(await found(), undefined);
-    assert.deepEqual(server.logged, [
-      "no manifest names an object any more; it will be deleted in 120 s " +
-      '{"kind":"Namespace","name":"shop"}',
-    ]);
-    await server.pass(30);
-    assert.notEqual(await found(), undefined);
-  },
-);
-
 apiTest("an interrupted upload deletes nothing, whenever it is resumed", async (api) => {
   const server = new Server(api);
   const text = configMap("one") + configMap("two");
@@ -198,7 +195,7 @@ apiTest(
     // `three` was removed together with its file, which keeps its objects.
     assert.deepEqual(await server.names(), ["one", "three"]);
     const { items } = await server.client.list(configMaps, RECORDS);
-    assert.deepEqual(items.map(({ data }) => [data.file, data.dropped]), [
+    assert.deepEqual(items.map(({ data }) => [data.file, data.removed]), [
       ["a.yaml", "[]"],
       ["b.yaml", "[]"],
     ]);
@@ -210,8 +207,10 @@ apiTest("an object whose record a crash has lost is deleted, and a user's is not
   const { client } = server;
   await client.create(configMaps, { metadata: { namespace: "default", name: "mine" } });
   const patch = client.patch.bind(client);
-  client.patch = (resource, target, ...rest) =>
-    target.name === "mine" ? Promise.reject(new Error("crash")) : patch(resource, target, ...rest);
+  client.patch = (resource, target, body, options) =>
+    target.name === "mine" && !options?.dryRun
+      ? Promise.reject(new Error("crash"))
+      : patch(resource, target, body, options);
   server.files.set("a.yaml", configMap("one") + configMap("mine"));
   await assert.rejects(server.pass(3), /crash/);
   const restarted = new Server(api);
@@ -258,9 +257,6 @@ apiTest("an object is kept while the file of another server contains it", async 
   first.files.set("a.yaml", "# nothing\n");
   await first.pass(60);
   assert.deepEqual(await first.names(), ["both"]);
-  const held = first.logged.filter((one) => one.includes("of another server names it"));
-  assert.equal(held.length, 1);
-  assert.match(held[0], /"name":"both","file":"a.yaml","server":"s2"/);
   assert.deepEqual(await first.kept(), ["ConfigMap default/both: a.yaml of server s2 names it"]);
   second.files.set("a.yaml", "# nothing\n");
   await second.pass(60);
@@ -289,7 +285,7 @@ function web(spec: object = {}, container: object = {}): KubeObject {
   });
 }
 
-apiTest("a retry applies only rejected objects; a start applies all but Jobs", async (api) => {
+apiTest("a retry applies only rejected objects; a start applies nothing again", async (api) => {
   const server = new Server(api);
   const { client } = server;
   const late = withMetadata(claim("late"), { namespace: "later" });
@@ -306,7 +302,7 @@ apiTest("a retry applies only rejected objects; a start applies all but Jobs", a
   assert.deepEqual(await state(), { jobs: 0, replicas: 3 });
   assert.match(await server.problem(), /^line \d+: HelmChartConfig a: .*$/);
   await new Server(api).write(objects);
-  assert.deepEqual(await state(), { jobs: 0, replicas: 1 });
+  assert.deepEqual(await state(), { jobs: 0, replicas: 3 });
 });
 
 apiTest("a Job that an earlier version has recorded does not run again", async (api) => {
@@ -344,260 +340,283 @@ apiTest("a Deployment's strategy changes from the default and back", async (api)
   assert.deepEqual(server.logged, []);
 });
 
-apiTest("stray fields and repeated variables get a warning, unless they matter", async (api) => {
+apiTest("a repeated variable gets a warning, unless its first value is used", async (api) => {
   const server = new Server(api);
   const env = [{ name: "TZ", value: "a" }, { name: "TZ", value: "b" }];
-  await server.write([web({ serviceName: "a" }, { env, securityContext: { fsGroup: 1 } })]);
-  assert.equal(await server.problem(), "");
-  const { spec } = await server.client.get(deployments, WEB);
-  assert.deepEqual(spec.template.spec.containers[0].env, [env[1]]);
-  assert.match(server.logged.join(), /env repeats TZ.*unknown field .spec.serviceName.*fsGroup/);
-  const rejected = [
-    web({}, { runAsNonRoot: true }),
-    web({}, { env: [env[0], { name: "TZ", value: "$(TZ)b" }] }),
-    objectOf("networking.k8s.io/v1 NetworkPolicy", "a", { spec: { ingress: [{ form: [] }] } }),
-  ];
-  for (const object of rejected) {
-    await server.write([object]);
-    assert.match(await server.problem(), /not declared in schema|duplicate entries/);
-  }
-});
-
-apiTest("a custom resource gets an ignored field when its definition has it", async (api) => {
-  const server = new Server(api);
-  const { client } = server;
-  const database = objectOf("example.com/v1 Database", "web", { spec: { a: "1", b: "1" } });
-  const { metadata } = await client.create(
-    customResourceDefinitions,
-    definitionOf("Database", ["a"]),
-  );
-  await server.write([database], 60);
-  const resource = (await findServedKind(client, database))!;
-  const recorded = async () => (await client.list(configMaps, RECORDS)).items[0].data.objects;
-  assert.match(await recorded(), /ignored the unknown field .spec.b/);
-  assert.equal(server.logged.length, 1, "it is applied only once while the definition stays");
-  await client.patch(customResourceDefinitions, { name: metadata.name! }, {
-    type: "application/merge-patch+json",
-    body: definitionOf("Database", ["a", "b"]),
-  });
-  await server.pass(33);
-  assert.deepEqual({ ...(await client.get(resource, WEB)).spec }, database.spec);
-  assert.doesNotMatch(await recorded(), /ignored/);
-});
-
-apiTest("a namespace that YAML reads as a number affects only its object", async (api) => {
-  const server = new Server(api);
-  await server.write([withMetadata(web(), { namespace: 2024 }), objectOf("v1 ConfigMap", "a")]);
-  assert.match(await server.problem(), /metadata.namespace must be a string/);
-  assert.deepEqual(await server.names(), ["a"]);
+  await server.write([web({}, { env })]);
+  assert.deepEqual((await server.find(web()))!.spec.template.spec.containers[0].env, [env[1]]);
+  assert.match(server.logged.join(), /env repeats TZ/);
+  await server.write([web({}, { env: [env[0], { name: "TZ", value: "$(TZ)b" }] })]);
+  assert.match(await server.problem(), /duplicate entries/);
 });
 
 const SHOP = objectOf("v1 Namespace", "shop");
 const DATABASE = chart("db", { targetNamespace: "default" });
-const OF_DATABASE = withMetadata(claim("data"), {
-  namespace: "default",
-  annotations: { "meta.helm.sh/release-name": "db", "meta.helm.sh/release-namespace": "default" },
-});
-const VOLUMES = [{ name: "v", persistentVolumeClaim: { claimName: "data" } }];
-const NEEDED: Record<string, [removed: KubeObject, neededBy: KubeObject]> = {
-  "a namespace stays for a chart": [SHOP, chart("shop")],
-  "a claim stays for a workload": [claim("data"), job("a", {}, { volumes: VOLUMES })],
-  "a claim stays for the release that has adopted it": [claim("data"), DATABASE],
-  "a chart with a claim stays if it was renamed": [
-    DATABASE,
-    withMetadata(DATABASE, { name: "pg" }),
+const settings = (name: string, v = "1") => objectOf("v1 ConfigMap", name, { data: { v } });
+const inShop = (one: KubeObject) => formatObjects([SHOP, withMetadata(one, { namespace: "shop" })]);
+
+const ERRORS: Record<string, [text: string, problem: RegExp]> = {
+  "an unknown field": [formatObjects([web({}, { volumeMount: [] })]), /volumeMount: field not/],
+  "an unknown field in a new namespace": [inShop(web({ replica: 1 })), /replica: field not/],
+  "an invalid value in a new namespace": [inShop(web({ replicas: -1 })), /replicas: Invalid/],
+  "an unknown field of a custom object": [
+    formatObjects([objectOf("example.com/v1 Widget", "a", { spec: { b: "1" } })]),
+    /spec.b: field not/,
   ],
-  "a chart stays if its move is rejected": [
-    DATABASE,
-    withMetadata(DATABASE, { namespace: "typo" }),
+  "a mistyped kind": [formatObjects([objectOf("apps/v1 Deploymnt", "a")]), /no kind Deploymnt/],
+  "a namespace that YAML reads as a number": [
+    formatObjects([withMetadata(web(), { namespace: 2024 })]),
+    /metadata.namespace must be a string/,
   ],
+  "invalid YAML": ["kind: {\n", /line \d+/],
 };
-for (const [name, [removed, neededBy]] of Object.entries(NEEDED)) {
-  apiTest(`${name}, and is deleted afterwards`, async (api) => {
+for (const [name, [text, problem]] of Object.entries(ERRORS)) {
+  apiTest(`a file with ${name} changes and removes nothing`, async (api) => {
     const server = new Server(api);
-    const isDeleted = () => server.isDeleted(removed.metadata.name!);
-    await server.client.create(persistentVolumeClaims, OF_DATABASE);
-    await server.write([removed], 30);
-    server.files.set("b.yaml", formatObjects([neededBy]));
-    await server.write([], 180);
-    assert(!isDeleted());
-    assert.equal(server.logged.filter((one) => one.includes(`By":"${neededBy.kind}`)).length, 1);
-    server.files.set("b.yaml", formatObjects([]));
-    await server.pass(180);
-    assert(isDeleted());
+    await server.client.create(customResourceDefinitions, definitionOf("Widget", ["a"]));
+    await server.write([settings("changed"), settings("removed")]);
+    const next = [settings("added"), settings("changed", "2")];
+    server.files.set("a.yaml", `${formatObjects(next)}---\n${text}`);
+    await server.pass(60);
+    assert.deepEqual(await server.existing([SHOP, ...next, settings("removed")]), [
+      "changed",
+      "removed",
+    ]);
+    assert.equal((await server.find(next[1]))!.data.v, "1");
+    assert.match((await server.problems()).join(), problem);
+    assert.deepEqual(await server.kept(), [
+      "ConfigMap default/removed: its file a.yaml has errors",
+    ]);
+    assert.equal(server.logged.length, 1);
+    await server.write(next, 18);
+    assert.deepEqual([await server.names(), await server.problems()], [["added", "changed"], []]);
   });
 }
 
-const { annotations: IN_RELEASE } = OF_DATABASE.metadata;
-const WRITER = withMetadata(
-  objectOf("v1 Pod", "writer", job("a", {}, { volumes: VOLUMES }).spec.template),
-  { namespace: "default" },
-);
-
-async function endPod(client: Server["client"], namespace: string): Promise<void> {
-  await client.patch(pods, { namespace, name: "writer", subresource: "status" }, {
-    type: "application/merge-patch+json",
-    body: { status: { phase: "Succeeded" } },
-  });
-}
-
-/** Installs a second chart, whose `Chart.yaml` has this name. */
-async function addRelease({ client, files }: Server, chartName: string) {
-  files.set("b.yaml", formatObjects([chart("next", { targetNamespace: "default" })]));
-  for (const [name, ofChart] of [["db", "postgres"], ["next", chartName]]) {
-    const bytes = gzipSync(JSON.stringify({ chart: { metadata: { name: ofChart } } }));
-    await client.create(secrets, {
-      metadata: { name, namespace: "default", labels: { owner: "helm", name, version: "1" } },
-      data: { release: btoa(bytes.toString("base64")) },
+apiTest("a file can define the namespace, kind and fields of its own objects", async (api) => {
+  const server = new Server(api);
+  for (const fields of [["a"], ["a", "b"]]) {
+    const spec = Object.fromEntries(fields.map((name) => [name, "1"]));
+    const widget = withMetadata(objectOf("example.com/v1 Widget", "w", { spec }), {
+      namespace: "shop",
     });
-  }
-}
-
-const REMOVED_CHARTS: Record<string, (server: Server) => Promise<unknown>> = {
-  "stays for a claim in its namespace": async ({ client }) => {
-    await client.create(namespaces, withMetadata(SHOP, { annotations: IN_RELEASE }));
-    await client.create(persistentVolumeClaims, withMetadata(claim("c"), { namespace: "shop" }));
-  },
-  "stays for another pod with its claim": ({ client }) => client.create(pods, WRITER),
-  "is deleted if that pod has ended": async ({ client }) => {
-    await client.create(pods, WRITER);
-    await endPod(client, "default");
-  },
-  "stays for a CronJob with its claim": ({ client }) => {
-    const jobTemplate = { spec: job("a", {}, { volumes: VOLUMES }).spec };
-    const metadata = { name: "nightly", namespace: "default" };
-    return client.create(cronJobs, { metadata, spec: { schedule: "@daily", jobTemplate } });
-  },
-  "stays for another version with a new name": (server) => addRelease(server, "postgres"),
-  "is deleted next to another chart": (server) => addRelease(server, "redis"),
-  "is deleted with its own pod and empty namespace": async ({ client }) => {
-    await client.create(namespaces, withMetadata(SHOP, { annotations: IN_RELEASE }));
-    const own = withMetadata(job("a"), { namespace: "default", annotations: IN_RELEASE });
-    const { uid } = (await client.create(jobs, own)).metadata;
-    const ownerReferences = [{ apiVersion: "batch/v1", kind: "Job", name: "a", uid }];
-    await client.create(pods, withMetadata(WRITER, { ownerReferences }));
-  },
-};
-for (const [name, prepare] of Object.entries(REMOVED_CHARTS)) {
-  apiTest(`a removed chart ${name}`, async (api) => {
-    const server = new Server(api);
-    await server.client.create(persistentVolumeClaims, OF_DATABASE);
-    await server.write([DATABASE], 30);
-    await prepare(server);
-    await server.write([], 180);
-    const log = server.logged.join("\n");
-    const stays = name.startsWith("stays");
-    assert.deepEqual([/neededBy/.test(log), /^deleted .*"db"/m.test(log)], [stays, !stays], log);
-  });
-}
-
-const SIBLING = withMetadata(DATABASE, { name: "wiki" });
-
-apiTest("a removed chart is deleted next to an equal one that has run beside it", async (api) => {
-  const server = new Server(api);
-  await server.client.create(persistentVolumeClaims, OF_DATABASE);
-  await server.write([DATABASE], 30);
-  await server.write([DATABASE, SIBLING], 18);
-  const restarted = new Server(api);
-  await restarted.write([SIBLING], 126);
-  assert(restarted.isDeleted("db"));
-});
-
-apiTest("a chart that is renamed in two files stays if a server gets them later", async (api) => {
-  const servers = [new Server(api, "a"), new Server(api, "b")];
-  await servers[0].client.create(persistentVolumeClaims, OF_DATABASE);
-  for (const server of servers) await server.write([DATABASE], 30);
-  for (const server of servers) {
-    server.files.set("b.yaml", formatObjects([SIBLING]));
-    await server.pass(3);
-    await server.write([], 150);
-    assert(!server.isDeleted("db"));
+    await server.write([widget, definitionOf("Widget", fields), SHOP]);
+    assert.deepEqual({ ...(await server.find(widget))!.spec }, spec);
   }
 });
 
-apiTest("a renamed chart stays if a server gets a newer chart first", async (api) => {
-  const [early, late] = [new Server(api, "a"), new Server(api, "b")];
-  await early.client.create(persistentVolumeClaims, OF_DATABASE);
-  for (const server of [early, late]) await server.write([DATABASE], 30);
-  await early.write([SIBLING], 30);
-  late.files.set("b.yaml", formatObjects([chart("other")]));
-  await late.pass(30);
-  await late.write([SIBLING], 150);
-  assert(!late.isDeleted("db"));
+apiTest("stopped pods stay stopped until their own object changes", async (api) => {
+  const server = new Server(api, "s1");
+  const replicas = async () => (await server.find(web()))!.spec.replicas;
+  await server.write([web()]);
+  const stop = { type: "application/merge-patch+json", body: { spec: { replicas: 0 } } } as const;
+  await server.client.patch(deployments, WEB, stop);
+  await server.write([web(), settings("a")]);
+  server.files.set("b.yaml", formatObjects([web()]));
+  await server.write([settings("a")], 60);
+  for (const name of ["s1", "s2"]) await new Server(api, name).write([web()]);
+  assert.equal(await replicas(), 0);
+  server.files.delete("a.yaml");
+  server.files.set("b.yaml", formatObjects([web({}, { image: "b" })]));
+  await server.pass(6);
+  assert.equal(await replicas(), 1);
 });
 
-apiTest("a renamed chart stays, also if its file had errors at that time", async (api) => {
+apiTest("the first start after 1.4.0 applies only what had ignored fields", async (api) => {
   const server = new Server(api);
-  await server.client.create(persistentVolumeClaims, OF_DATABASE);
-  await server.write([DATABASE], 30);
-  await server.write([SIBLING, objectOf("v1 Typo", "a")], 60);
-  assert.deepEqual(await server.kept(), ["HelmChart kube-system/db: its file a.yaml has errors"]);
-  await server.write([SIBLING], 180);
-  await new Server(api).write([SIBLING]);
-  assert.deepEqual(await server.kept(), [
-    "HelmChart kube-system/db: HelmChart kube-system/wiki might be its new name, and does not get " +
-    "its claims",
+  const objects = [settings("one"), web({ replica: 2 })];
+  const { metadata: { uid } } = await server.create(settings("one", "edited"));
+  const record = oldRecord("manifest-a.yaml", "a.yaml", formatObjects(objects), []);
+  record.data.objects = JSON.stringify([
+    { apiVersion: "v1", kind: "ConfigMap", namespace: "default", name: "one", uid },
+    { apiVersion: "apps/v1", kind: "Deployment", ...WEB, ignored: [".spec.replica"] },
   ]);
-  await server.write([DATABASE, SIBLING]);
+  await server.client.create(configMaps, record);
+  await server.write(objects);
+  assert.match(await server.problem(), /replica: field not declared/);
+  await server.write([objects[0], web()]);
+  assert.equal((await server.find(objects[0]))!.data.v, "edited");
+});
+
+apiTest("a server with an outdated file rolls nothing back, and status names it", async (api) => {
+  const servers = ["s1", "s2", "s3"].map((name) => new Server(api, name));
+  for (const server of servers) await server.write([settings("app")]);
+  assert.deepEqual(await servers[0].problems(), []);
+  for (const server of servers.slice(0, 2)) await server.write([settings("app", "2")]);
+  await new Server(api, "s3").write([settings("app")], 60);
+  assert.equal((await servers[0].find(settings("app")))!.data.v, "2");
+  assert.deepEqual(await servers[0].problems(), [
+    "manifest a.yaml differs between servers: s1, s2 / s3",
+  ]);
+  await servers[0].write([settings("app")]);
+  assert.equal((await servers[0].find(settings("app")))!.data.v, "1", "a user can go back");
+});
+
+const { accessModes, resources } = claim("data").spec;
+const LOGIN = objectOf("v1 Secret", "login", { stringData: { password: "a" } });
+const DATA = [
+  SHOP,
+  claim("data"),
+  objectOf("v1 PersistentVolume", "disk", {
+    spec: { accessModes, capacity: resources.requests, hostPath: { path: "/data" } },
+  }),
+  definitionOf("Widget", []),
+];
+
+apiTest("removed data stays with its Secret, and is listed until it returns", async (api) => {
+  const server = new Server(api);
+  const objects = [...DATA, LOGIN, web()];
+  await server.write(objects);
+  const uids = () => Promise.all(DATA.map(async (one) => (await server.find(one))?.metadata.uid));
+  const before = await uids();
+  await server.write([], 180);
+  assert.equal(await server.find(web()), undefined);
+  assert.deepEqual(await server.kept(), [
+    "CustomResourceDefinition widgets.example.com, Namespace shop, PersistentVolume disk, " +
+    "PersistentVolumeClaim default/data, Secret default/login: left by a.yaml; see kubectl delete",
+  ]);
+  await server.write(objects);
+  assert.deepEqual([await uids(), await server.kept()], [before, []]);
+});
+
+apiTest("the direct and indirect owners of a claim stay, and others are deleted", async (api) => {
+  const server = new Server(api);
+  await server.client.create(customResourceDefinitions, definitionOf("Database", []));
+  const owners = ["direct", "indirect", "none"].map((x) => objectOf("example.com/v1 Database", x));
+  await server.write(owners);
+  const [direct, indirect] = await Promise.all(owners.map((one) => server.find(one)));
+  const set = await server.create(ownedBy(workload("StatefulSet", "set"), indirect!));
+  await server.create(ownedBy(claim("a"), direct!));
+  await server.create(ownedBy(claim("b"), set));
+  await server.write([], 60);
+  assert.deepEqual(await server.existing(owners), ["direct", "indirect"]);
+  assert.deepEqual(await server.kept(), [
+    "Database default/direct, Database default/indirect: left by a.yaml; see kubectl delete",
+  ]);
+});
+
+apiTest("the claim of an ephemeral volume does not keep its workload", async (api) => {
+  const server = new Server(api);
+  const volumeClaimTemplate = { spec: claim("").spec };
+  const scratch = job("job", {}, {
+    volumes: [{ name: "tmp", ephemeral: { volumeClaimTemplate } }],
+  });
+  await server.write([scratch]);
+  const pod = objectOf("v1 Pod", "pod", { spec: scratch.spec.template.spec });
+  const owner = await server.create(ownedBy(pod, (await server.find(scratch))!));
+  await server.create(ownedBy(claim("pod-tmp"), owner));
+  await server.write([], 18);
+  assert.equal(await server.find(scratch), undefined);
+});
+
+apiTest("a changed Job that owns a claim is not replaced", async (api) => {
+  const server = new Server(api);
+  await server.write([job("a")]);
+  await server.create(ownedBy(claim("results"), (await server.find(job("a")))!));
+  await server.write([job("a", {}, { hostname: "b" })]);
+  assert.match(await server.problem(), /field is immutable/);
+});
+
+for (const first of ["a.yaml", "b.yaml"]) {
+  apiTest(
+    `a Secret of another file stays for a claim, if ${first} is emptied first`,
+    async (api) => {
+      const server = new Server(api);
+      const { metadata, spec } = claim("data");
+      const pod = { imagePullSecrets: [{ name: "login" }] };
+      const secrets = [LOGIN, objectOf("v1 Secret", "unrelated")];
+      server.files.set("b.yaml", formatObjects(secrets));
+      await server.write([
+        workload("StatefulSet", "db", pod, { volumeClaimTemplates: [{ metadata, spec }] }),
+      ]);
+      await server.create(claim("data-db-0"));
+      for (const file of [first, ...server.files.keys()]) {
+        server.files.set(file, "# removed\n");
+        await server.pass(18);
+      }
+      assert.deepEqual(await server.existing(secrets), ["login"]);
+      assert.deepEqual(await server.kept(), [
+        "PersistentVolumeClaim default/data-db-0: left by a.yaml; see kubectl delete",
+        "Secret default/login: left by b.yaml; see kubectl delete",
+      ]);
+    },
+  );
+}
+
+apiTest("a replaced Secret is deleted, as is an application without data", async (api) => {
+  const server = new Server(api);
+  const database = (secret: string) => [
+    claim("data"),
+    objectOf("v1 Secret", secret),
+    workload("Deployment", "db", mounting("data", secret)),
+  ];
+  const stateless = [chart("web"), LOGIN, web({}, { envFrom: [{ secretRef: { name: "login" } }] })];
+  server.files.set("b.yaml", formatObjects(stateless));
+  await server.write(database("v1"));
+  server.files.set("b.yaml", "# removed\n");
+  await server.write(database("v2"), 18);
+  assert.deepEqual(await server.existing([...stateless, ...database("v1")]), ["data", "db"]);
   assert.deepEqual(await server.kept(), []);
 });
 
-apiTest("a renamed chart stays if the file with its new name is deleted", async (api) => {
+const LAST_APPLIED = { annotations: { "kubectl.kubernetes.io/last-applied-configuration": "{}" } };
+const ONLY_ENV = { name: "main", env: [{ name: "A", value: "1" }] };
+/** The writes of others, as field manager, type of patch and object. */
+const WRITES: Record<string, [manager: string, type: "apply" | "merge", body: object]> = {
+  "stays if a program applies it": ["argocd", "apply", web({}, { image: "b" })],
+  "stays after a client-side apply": ["argocd", "merge", { metadata: LAST_APPLIED }],
+  "stays after kubectl apply": ["kubectl-client-side-apply", "merge", { metadata: LAST_APPLIED }],
+  "stays if it has helm's policy": ["kubectl", "merge", {
+    metadata: { annotations: { "helm.sh/resource-policy": "keep" } },
+  }],
+  "is deleted after an edit": ["kubectl-edit", "merge", { spec: { replicas: 2 } }],
+  "is deleted if a controller applies only its own fields": ["injector", "apply", {
+    ...web(),
+    spec: { template: { spec: { containers: [ONLY_ENV] } } },
+  }],
+};
+for (const [name, [fieldManager, type, body]] of Object.entries(WRITES)) {
+  apiTest(`a removed object ${name}`, async (api) => {
+    const server = new Server(api);
+    await server.write([web()]);
+    const patch = type === "apply"
+      ? { type: "application/apply-patch+yaml", body } as const
+      : { type: "application/merge-patch+json", body } as const;
+    await server.client.patch(deployments, WEB, patch, {
+      fieldManager,
+      ...type === "apply" && { force: true },
+    });
+    await server.write([], 60);
+    assert.deepEqual(await server.existing([web()]), name.startsWith("stays") ? ["web"] : []);
+    assert.deepEqual(await server.kept(), []);
+  });
+}
+
+apiTest("a file takes over an object that kubectl has applied before", async (api) => {
   const server = new Server(api);
-  await server.client.create(persistentVolumeClaims, OF_DATABASE);
-  await server.write([DATABASE], 30);
-  server.files.set("b.yaml", formatObjects([SIBLING]));
-  await server.write([], 180);
-  server.files.delete("b.yaml");
-  await server.pass(30);
-  assert(!server.isDeleted("db"));
+  const object = withMetadata(web(), { ...WEB, ...LAST_APPLIED });
+  await server.client.create(deployments, object, { fieldManager: "kubectl-client-side-apply" });
+  await server.pass(3);
+  await server.write([web()]);
+  await server.write([], 18);
+  assert.equal(await server.find(web()), undefined);
 });
 
-apiTest("only a chart whose release has moved is deleted before two minutes", async (api) => {
+apiTest("a removed object stays only if its Helm release still has it", async (api) => {
   const server = new Server(api);
-  const inDefault = (one: KubeObject) => withMetadata(one, { namespace: "default" });
-  const namesake = inDefault(chart("db"));
-  await server.write([DATABASE, namesake, chart("moved")], 30);
-  await server.write([namesake, inDefault(chart("moved"))], 100);
-  assert.deepEqual([server.isDeleted("db"), server.isDeleted("moved")], [false, true]);
-});
-
-apiTest("objects that are removed together are not reported as kept", async (api) => {
-  const server = new Server(api);
-  await server.write([SHOP, chart("shop")], 30);
-  await server.write([], 180);
-  assert.match(server.logged.join("\n"), /^deleted .*"Namespace"/m);
-  assert.doesNotMatch(server.logged.join("\n"), /neededBy/);
-});
-
-apiTest("a volume stays for its claim, and is deleted after it", async (api) => {
-  const server = new Server(api);
-  const { accessModes, resources } = claim("data").spec;
-  const spec = { accessModes, capacity: resources.requests, hostPath: { path: "/data" } };
-  const bound = { ...claim("data"), spec: { accessModes, resources, volumeName: "disk" } };
-  await server.write([objectOf("v1 PersistentVolume", "disk", { spec }), bound]);
-  await server.write([bound], 180);
-  assert.deepEqual(await server.kept(), [
-    "PersistentVolume disk: PersistentVolumeClaim default/data needs it",
-  ]);
-  await server.write([], 150);
-  assert(server.isDeleted("disk"));
-});
-
-apiTest("a definition stays for objects of its kind, and not of its group", async (api) => {
-  const server = new Server(api);
-  const objects = [
-    objectOf("example.com/v1 Widget", "a"),
-    withMetadata(objectOf("example.com/v1 Gadget", "a"), { namespace: "typo" }),
-  ];
-  server.files.set("b.yaml", formatObjects(objects));
-  await server.write(["Gadget", "Widget", "Unused"].map((kind) => definitionOf(kind, [])), 30);
-  await server.write([], 180);
-  assert(server.isDeleted("unuseds.example.com"));
-  assert.deepEqual(await server.kept(), [
-    "CustomResourceDefinition gadgets.example.com: Gadget typo/a needs it",
-    "CustomResourceDefinition widgets.example.com: Widget default/a needs it",
-  ]);
+  const annotations = {
+    "meta.helm.sh/release-name": "db",
+    "meta.helm.sh/release-namespace": "default",
+  };
+  const objects = ["adopted", "former"].map((name) =>
+    withMetadata(settings(name), { annotations })
+  );
+  const data = { release: encode({ info: {}, manifest: formatObjects([objects[0]]) }) };
+  const labels = { owner: "helm", name: "db", status: "deployed" };
+  await server.create(withMetadata(objectOf("v1 Secret", "v1", { data }), { labels }));
+  await server.write(objects);
+  await server.write([], 18);
+  assert.deepEqual(await server.names(), ["adopted"]);
 });
 
 apiTest("status lists what files and charts have left, while it exists", async (api) => {
@@ -611,12 +630,12 @@ apiTest("status lists what files and charts have left, while it exists", async (
     await client.create(secrets, { metadata: { name: "v1", namespace, labels } });
   }
   files.delete("b.yaml");
-  await server.write([rest[0], DATABASE, objectOf("v1 ConfigMap", "moved")]);
+  await server.write([rest[0], DATABASE, objectOf("v1 ConfigMap", "moved")], 18);
   await client.delete(configMaps, { namespace: "default", name: "two" });
   assert.deepEqual(await server.kept(), [
     "ConfigMap default/one: its file b.yaml was deleted",
     "Helm release shop/db: no HelmChart names it; see helm uninstall",
-    "Namespace shop: a.yaml has objects in it",
+    "Namespace shop: left by a.yaml; see kubectl delete",
   ]);
 });
 
@@ -648,35 +667,6 @@ apiTest("a key that is removed from a Secret's stringData is deleted", async (ap
   assert.deepEqual(data, { kept: "w6k=" });
 });
 
-apiTest("a namespace stays for a pod until it has ended", async (api) => {
-  const server = new Server(api);
-  const isDeleted = () => /^deleted .*"shop"/m.test(server.logged.join("\n"));
-  await server.write([SHOP], 30);
-  await server.client.create(serviceAccounts, { metadata: { namespace: "shop", name: "default" } });
-  await server.client.create(pods, withMetadata(WRITER, { namespace: "shop" }));
-  await server.write([], 180);
-  assert(!isDeleted());
-  await endPod(server.client, "shop");
-  await server.pass(30);
-  assert(isDeleted());
-});
-
-apiTest("a namespace and a definition stay for objects that are in no file", async (api) => {
-  const server = new Server(api);
-  await server.write([SHOP, HELM_CHART_DEFINITION, chart("a")], 30);
-  await server.client.create(
-    persistentVolumeClaims,
-    withMetadata(claim("c"), { namespace: "shop" }),
-  );
-  await server.client.create(helmCharts, chart("mine"));
-  await server.write([], 180);
-  assert.match(server.logged.join(), /"neededBy":"PersistentVolumeClaim shop\/c"/);
-  assert.doesNotMatch(
-    server.logged.join("\n"),
-    /^deleted .*"(Namespace|CustomResourceDefinition)"/m,
-  );
-});
-
 apiTest("an object of a deleted file can be deleted through its next file", async (api) => {
   const server = new Server(api);
   server.files.set("a.yaml", configMap("one") + configMap("two"));
@@ -704,11 +694,25 @@ apiTest("the object of a deleted file can be deleted after a rejected move", asy
   assert.deepEqual(await server.names(), []);
 });
 
-apiTest("an object whose deletion is denied delays no other", async (api) => {
+apiTest("an object whose deletion is denied is listed, and delays no other", async (api) => {
   const server = new Server(api);
-  await server.write([objectOf("v1 Namespace", "kube-public"), SHOP]);
+  const { client } = server;
+  const remove = client.delete.bind(client);
+  client.delete = (resource, target, ...rest) =>
+    target.name === "one"
+      ? Promise.reject(internalError("denied"))
+      : remove(resource, target, ...rest);
+  await server.write([settings("one"), settings("two")]);
   await server.write([], 180);
-  assert.match(server.logged.join("\n"), /^failed to delete .*kube-public.*\ndeleted .*"shop"}$/m);
+  assert.deepEqual(await server.names(), ["one"]);
+  assert.match(
+    (await server.kept()).join(),
+    /^ConfigMap default\/one: its removal failed: .*denied$/,
+  );
+  assert.equal(server.logged.length, 2);
+  client.delete = remove;
+  await server.pass(30);
+  assert.deepEqual(await server.names(), []);
 });
 
 Deno.test("the readable part of a directory is read, and the rest is reported", async () => {

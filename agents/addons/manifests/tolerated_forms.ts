@@ -1,11 +1,5 @@
 /** PURE. Rewrites objects that `kubectl apply` and k3s accept, and server-side apply rejects. */
 import type { KubeObject } from "../../api/meta.ts";
-import { concernsSecurity } from "../../api/text/stray_fields.ts";
-
-/** Without one of its fields, an object of these groups and kinds can allow more. */
-const SECURITY_TYPES = /^(rbac|admissionregistration)\.|security|Policy$| (Secret|ServiceAccount)$/;
-/** Often misplaced in a container. It only grants access to volumes. */
-const FS_GROUP = /\.securityContext\.fsGroup(ChangePolicy)?$/;
 
 interface Variable {
   readonly name?: string;
@@ -13,22 +7,16 @@ interface Variable {
 }
 
 /**
- * Removes unknown fields that don't concern security, and variables that later ones override.
- * @param rejection the API server's message, which names them also for custom resources
+ * Removes variables that later ones override.
+ * @param rejection the API server's message
  * @returns no warnings if nothing was removed
  */
-export function withoutStrays(
+export function withoutRepeats(
   object: KubeObject,
   rejection: string,
 ): { readonly object: KubeObject; readonly warnings: readonly string[] } {
   const warnings: string[] = [];
-  const isStrict = SECURITY_TYPES.test(`${object.apiVersion} ${object.kind}`);
-  const isFieldKept = (path: string, value: unknown): boolean => {
-    if (isStrict || !rejection.includes(` ${path}: field not declared in schema`)) return true;
-    if (concernsSecurity(path, value) && !FS_GROUP.test(path)) return true;
-    warnings.push(`ignored the unknown field ${path}`);
-    return false;
-  };
+  if (!rejection.includes(".env: duplicate entries")) return { object, warnings };
   const isVariableKept = (one: Variable | null, at: number, all: (Variable | null)[]): boolean => {
     const next = all.findIndex((other, index) => index > at && other?.name === one?.name);
     const isUsed = (other: Variable | null) => `${other?.value}`.includes(`$(${one?.name})`);
@@ -36,17 +24,13 @@ export function withoutStrays(
     warnings.push(`env repeats ${one?.name}; the last value is used`);
     return false;
   };
-  const visit = (value: unknown, path: string): unknown => {
+  const visit = (value: unknown, field: string): unknown => {
     if (Array.isArray(value)) {
-      const items = value.map((item, at) => visit(item, `${path}[${at}]`));
-      const hasRepeats = path.endsWith(".env") && rejection.includes(".env: duplicate entries");
-      return hasRepeats ? (items as Variable[]).filter(isVariableKept) : items;
+      const items = value.map((item) => visit(item, ""));
+      return field === "env" ? (items as Variable[]).filter(isVariableKept) : items;
     }
     if (typeof value !== "object" || value === null) return value;
-    return Object.fromEntries(
-      Object.entries(value).filter(([name, inner]) => isFieldKept(`${path}.${name}`, inner))
-        .map(([name, inner]) => [name, visit(inner, `${path}.${name}`)]),
-    );
+    return Object.fromEntries(Object.entries(value).map(([name, one]) => [name, visit(one, name)]));
   };
   return { object: visit(object, "") as KubeObject, warnings };
 }

@@ -25,6 +25,8 @@ import { allNamespaces } from "../../runtime/reach.ts";
 
 export const FOREGROUND = "foregroundDeletion";
 export const ORPHAN = "orphan";
+/** Of a HelmChart. Its controller must see `ORPHAN`, or it uninstalls the release. */
+const HELM_RELEASE = "balsa.dev/helm-release";
 const [BY_OWNER, BY_OWNER_KIND] = ["owner", "ownerKind"];
 /** Kinds of the core group and of the workloads' groups never change, so they need no index. */
 const FIXED_VERSIONS = new Set(["v1", "apps/v1", "batch/v1"]);
@@ -179,6 +181,7 @@ class GarbageCollector {
   #planOrphans(item: Item, view: View): Action[] {
     const uid = item.object.metadata.uid!;
     const dependents = this.#dependents(item.object, view);
+    if (item.object.metadata.finalizers!.includes(HELM_RELEASE)) return [];
     if (dependents.length === 0) return [this.#finalize(item, ORPHAN)];
     const writes = dependents.map((dependent) => dropOwners(dependent, new Set([uid]), []));
     const hasInvalidReference = dependents.some((one) => this.#hasInvalidReference(one, uid, view));

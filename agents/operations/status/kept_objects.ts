@@ -1,14 +1,19 @@
 /** Finds what Balsa keeps although no manifest or HelmChart names it any more. */
 import { type HelmChart, helmCharts, releaseOf } from "../../addons/helm/helm_chart.ts";
-import { listKeptParts } from "../../addons/helm/kept_parts.ts";
+import { listKept } from "../../addons/helm/kept_parts.ts";
 import { CONTENTS } from "../../addons/helm/revisions.ts";
-import { findObject } from "../../addons/manifests/cluster_objects.ts";
-import { formatReference, identityOf } from "../../addons/manifests/plan_manifests.ts";
+import { finderOf } from "../../addons/manifests/held_data.ts";
+import { isOwnObject } from "../../addons/manifests/managers.ts";
+import {
+  formatReference,
+  identityOf,
+  referenceTo,
+} from "../../addons/manifests/object_reference.ts";
+import { PROTECTED } from "../../addons/manifests/plan_removal.ts";
 import { listRecords } from "../../addons/manifests/record_store.ts";
 import { secrets } from "../../api/resources.ts";
 import { ApiError } from "../../api/status.ts";
 import type { Client } from "../../client/client.ts";
-import { findServedKind } from "../../client/find_resource.ts";
 import { messageOf } from "../../machine/log.ts";
 
 export interface KeptObjects {
@@ -23,7 +28,7 @@ export async function observeKeptObjects(client: Client): Promise<readonly KeptO
   const found = [
     ...await ofManifests(client).catch(unknown),
     ...await ofCharts(client).catch(unknown),
-    ...await listKeptParts(client).catch(unknown),
+    ...await ofData(client).catch(unknown),
   ];
   return [...Map.groupBy(found, ([, reason]) => reason)].map(([reason, entries]) => ({
     objects: [...new Set(entries.map(([object]) => object))].sort(),
@@ -33,23 +38,24 @@ export async function observeKeptObjects(client: Client): Promise<readonly KeptO
 
 type Entry = readonly [object: string, reason: string];
 
+async function ofData(client: Client): Promise<readonly Entry[]> {
+  return (await listKept(client)).map((one) => {
+    const origin = one.metadata.annotations?.[PROTECTED] ?? "a chart";
+    return [formatReference(referenceTo(one)), `left by ${origin}; see kubectl delete`];
+  });
+}
+
 async function ofManifests(client: Client): Promise<readonly Entry[]> {
-  const records = (await listRecords(client)).map(({ record }) => record);
+  const all = (await listRecords(client)).flatMap(({ record }) => record.entries);
   // A file of one server is enough.
-  const named = new Set(
-    records.flatMap(({ objects }) => objects).filter(({ kept }) => !kept).map(identityOf),
-  );
-  const kept = records.flatMap(({ dropped, objects }) => [
-    ...[...objects, ...dropped].filter((one) => one.kept && !named.has(identityOf(one))),
-    ...dropped.filter((one) => !one.kept && one.obstacle),
-  ]);
+  const named = new Set(all.filter((one) => !one.kept && !one.isRemoved).map(identityOf));
+  const find = finderOf(client);
   const entries: Entry[] = [];
-  for (const ofKind of Map.groupBy(kept, (one) => `${one.apiVersion} ${one.kind}`).values()) {
-    const resource = await findServedKind(client, ofKind[0]);
-    for (const one of ofKind) {
-      // The record stays if a user deletes the object.
-      const exists = resource !== undefined && await findObject(client, one, resource) !== null;
-      if (exists) entries.push([formatReference(one), one.kept ?? one.obstacle!]);
+  for (const one of all.filter((x) => x.kept && (x.isRemoved || !named.has(identityOf(x))))) {
+    // The record stays if a user deletes the object.
+    const live = await find(one);
+    if (live !== null && isOwnObject(live, one.uid)) {
+      entries.push([formatReference(one), one.kept!]);
     }
   }
   return entries;

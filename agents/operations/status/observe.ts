@@ -4,6 +4,7 @@ import { join, resolve } from "node:path";
 import type { RemoteStoreConfig } from "../../../store/client.ts";
 import { connectTls, isCertificateError } from "../../../store/base/tls/client.ts";
 import { pemBlocks } from "../../../store/base/tls/pem.ts";
+import { listRecords } from "../../addons/manifests/record_store.ts";
 import type { KubeObject } from "../../api/meta.ts";
 import {
   apiServices,
@@ -102,6 +103,7 @@ export function observeStatus(
     const storage = remember(CLOCKS_MILLIS, () => observeStorage(dataDir));
     const kept = remember(CLOCKS_MILLIS, () => observeKeptObjects(client));
     const refusals = remember(CLOCKS_MILLIS, () => observeRefusals(client));
+    const manifests = remember(CLOCKS_MILLIS, () => listRecords(client).catch(() => []));
     const paths = remember(PATHS_MILLIS, () => observePaths(dataDir));
     try {
       await Promise.all(followed.map(({ ready }) => ready));
@@ -125,6 +127,7 @@ export function observeStatus(
           ...times,
           ...await observeLimits(dataDir, urls),
           keptObjects: await kept(),
+          manifests: await manifests(),
           refusals: await refusals(),
           storage: await storage(),
           checks: planCheck(await readFacts(dataDir, null)),

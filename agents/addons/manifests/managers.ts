@@ -1,0 +1,46 @@
+/** PURE. Reads from `managedFields` which programs apply an object. */
+import type { KubeObject, ManagedFieldsEntry } from "../../api/meta.ts";
+
+export const MANAGER = "balsa-manifests";
+export const HELM_MANAGER = "helm";
+const LAST_APPLIED = "/f:metadata/f:annotations/f:kubectl.kubernetes.io/last-applied-configuration";
+
+export function isFromManifest({ metadata }: KubeObject): boolean {
+  return metadata.managedFields?.some(({ manager }) => manager === MANAGER) ?? false;
+}
+
+/** @param uid as recorded; another server's manifest can have created the object again */
+export function isOwnObject(object: KubeObject, uid: string | undefined): boolean {
+  return object.metadata.uid === uid || isFromManifest(object);
+}
+
+/**
+ * Finds a program other than Balsa and helm that applies the object. A controller that applies only
+ * fields of its own, such as a `caBundle`, does not count, nor does kubectl before the last change.
+ * @returns the name of its field manager
+ */
+export function findApplier({ metadata: { managedFields = [] } }: KubeObject): string | undefined {
+  const { others = [], own = [] } = Object.groupBy(
+    managedFields.filter(({ subresource }) => !subresource),
+    ({ manager }) => manager === MANAGER || manager === HELM_MANAGER ? "own" : "others",
+  );
+  if (others.length === 0) return undefined;
+  const declared = new Set(own.flatMap(({ fieldsV1 }) => leavesOf(fieldsV1)));
+  const isEarlier = ({ time = "" }: ManagedFieldsEntry) => own.some((one) => time < one.time!);
+  return others.find((entry) => {
+    if (entry.manager?.startsWith("kubectl") && isEarlier(entry)) return false;
+    const leaves = leavesOf(entry.fieldsV1);
+    if (entry.operation !== "Apply") return leaves.includes(LAST_APPLIED);
+    return declared.size === 0 || leaves.some((one) => declared.has(one));
+  })?.manager;
+}
+
+/** The paths of a manager's values, without the keys of list items, which all managers share. */
+function leavesOf(fields: unknown, path = "", key: object = {}): readonly string[] {
+  return Object.entries(fields ?? {}).flatMap(([name, inner]) => {
+    if (name === "." || Object.hasOwn(key, name.slice(2))) return [];
+    const isItem = name.startsWith("k:");
+    if (!isItem && Object.keys(inner ?? {}).length === 0) return [`${path}/${name}`];
+    return leavesOf(inner, `${path}/${name}`, isItem ? JSON.parse(name.slice(2)) : {});
+  });
+}

@@ -1,0 +1,111 @@
+/**
+ * PURE. Decides which objects stay when they leave a file or a chart: data, its owners, the Secrets
+ * that it needs, and what others have taken over. Only `kubectl delete` deletes those.
+ */
+import type { KubeObject } from "../../api/meta.ts";
+import type { Holder } from "./held_data.ts";
+import { findApplier } from "./managers.ts";
+import { typeOf } from "./object_reference.ts";
+
+/** Label of an object that stays, and annotation with the file or release that had it. */
+export const PROTECTED = "balsa.dev/protected";
+/** Annotation of a Secret, with the UIDs of claims and volumes. It outlasts their workload. */
+export const NEEDED_BY = "balsa.dev/needed-by";
+export const POLICY = "helm.sh/resource-policy";
+
+export interface RemovalState {
+  /** They leave together. */
+  readonly leaving: readonly KubeObject[];
+  readonly held: ReadonlyMap<string, Holder>;
+  /** Of the namespaces of `leaving`: the workloads, and the Secrets of files and charts. */
+  readonly workloads: readonly KubeObject[];
+  readonly secrets: readonly KubeObject[];
+}
+
+export interface Removal {
+  /** They get `PROTECTED`. Includes data that stays without having been declared. */
+  readonly kept: readonly KubeObject[];
+  /** Others are responsible for them. */
+  readonly released: readonly { readonly object: KubeObject; readonly reason: string }[];
+  readonly deleted: readonly KubeObject[];
+  /** Secrets with their new value of `NEEDED_BY`. */
+  readonly needed: ReadonlyMap<KubeObject, string>;
+}
+
+export function planRemoval({ held, leaving, secrets, workloads }: RemovalState): Removal {
+  const holders = [...held.values()].flatMap(({ object }) => object ?? []);
+  const claims = holders.filter(({ kind }) => kind === "PersistentVolumeClaim");
+  const heldBy = (one: KubeObject) => held.get(one.metadata.uid!)?.data ?? [];
+  const storageOf = (one: KubeObject) => [
+    ...heldBy(one).filter(({ kind }) => kind!.startsWith("PersistentVolume")),
+    ...claims.filter((claim) => hasTemplateOf(one, claim) || refersTo(one, /claim/i, claim)),
+  ];
+  const left = [...new Set(leaving.flatMap(storageOf))];
+  // Which of an application's Secrets has the password or key of its data is unknown.
+  const needed = new Map<KubeObject, string>();
+  const isLeaving = new Set(leaving.map(({ metadata }) => metadata.uid));
+  const others = secrets.filter(({ metadata }) => !isLeaving.has(metadata.uid));
+  for (const secret of left.length === 0 ? [] : [...leaving.filter(isSecret), ...others]) {
+    const isNeeded = isLeaving.has(secret.metadata.uid) ||
+      leaving.some((one) => refersTo(one, /secret/i, secret));
+    const uids = [...neededBy(secret).filter((uid) => held.has(uid)), ...left.map(uidOf)];
+    if (isNeeded) needed.set(secret, [...new Set(uids)].sort().join(" "));
+  }
+  const isNeeded = (secret: KubeObject) =>
+    needed.has(secret) || neededBy(secret).some((uid) => held.has(uid)) ||
+    [...workloads, ...holders].some((one) =>
+      refersTo(one, /secret/i, secret) && storageOf(one).length > 0
+    );
+  const kept = new Map<string, KubeObject>();
+  const released: Removal["released"][number][] = [];
+  const deleted: KubeObject[] = [];
+  for (const object of leaving) {
+    const stays = held.has(uidOf(object)) || (isSecret(object) && isNeeded(object));
+    const made = claims.filter((claim) => hasTemplateOf(object, claim));
+    for (const one of [...made, ...stays ? [...heldBy(object), object] : []]) {
+      kept.set(uidOf(one), one);
+    }
+    if (stays) continue;
+    const applier = findApplier(object);
+    if (applier !== undefined) released.push({ object, reason: `${applier} applies it` });
+    else if (hasKeepPolicy(object)) released.push({ object, reason: `it has ${POLICY}=keep` });
+    else deleted.push(object);
+  }
+  return { kept: [...kept.values()], released, deleted, needed };
+}
+
+export function hasKeepPolicy({ metadata }: KubeObject): boolean {
+  return metadata?.annotations?.[POLICY] === "keep";
+}
+
+export function neededBy({ metadata }: KubeObject): readonly string[] {
+  return metadata.annotations?.[NEEDED_BY]?.split(" ") ?? [];
+}
+
+/** True if a StatefulSet creates the claim for one of its pods. */
+export function hasTemplateOf({ metadata, spec }: KubeObject, claim: KubeObject): boolean {
+  const templates: readonly KubeObject[] | undefined = spec?.volumeClaimTemplates;
+  return Array.isArray(templates) && metadata.namespace === claim.metadata.namespace &&
+    templates.some((one) =>
+      claim.metadata.name!.replace(/\d+$/, "") === `${one?.metadata?.name}-${metadata.name}-`
+    );
+}
+
+/** True if such a field has the name, like `secretName`, or an object with it, like `secretRef`. */
+export function refersTo(user: KubeObject, field: RegExp, { metadata }: KubeObject): boolean {
+  const hasName = (value: unknown): boolean =>
+    typeof value === "object" && value !== null &&
+    Object.entries(value).some(([key, item]) =>
+      (field.test(key) && [item].flat().some((one) => (one?.name ?? one) === metadata.name)) ||
+      hasName(item)
+    );
+  return user.metadata.namespace === metadata.namespace && hasName(user.spec);
+}
+
+function isSecret(object: KubeObject): boolean {
+  return typeOf(object) === "/Secret";
+}
+
+function uidOf({ metadata }: KubeObject): string {
+  return metadata.uid!;
+}

@@ -1,0 +1,165 @@
+/** Tests of what Helm 3 and 4 leave of a chart that is changed, removed or handed over. */
+import assert from "node:assert/strict";
+import { HELM_CHART_DEFINITION, helmCharts } from "../../agents/addons/helm/helm_chart.ts";
+import type { KubeObject } from "../../agents/api/meta.ts";
+import {
+  configMaps,
+  customResourceDefinitions,
+  persistentVolumeClaims,
+  secrets,
+} from "../../agents/api/resources.ts";
+import type { Client } from "../../agents/client/client.ts";
+import { observeKeptObjects } from "../../agents/operations/status/kept_objects.ts";
+import { GENERIC_TEMPLATE } from "../fakes/helm_model.ts";
+import { chart, claim, hook, objectOf, workload } from "../fakes/manifest_objects.ts";
+import { freePort } from "../free_port.ts";
+import { HELMS, startWithHelm, writeChart } from "../system/charts.ts";
+import { clientOf, makeDataDir } from "../system/cluster.ts";
+import { systemTest } from "../system/tools.ts";
+import { untilPasses } from "../until.ts";
+
+const APPLY = "application/apply-patch+yaml";
+const [LOGIN, SETTINGS] = [objectOf("v1 Secret", "login"), objectOf("v1 ConfigMap", "settings")];
+/** Balsa's parser rejects a repeated key, and Helm 3 does not. */
+const UNREADABLE = `{{ if .Values.isUnreadable }}
+---
+${JSON.stringify(claim("odd")).replace('"kind"', '"kind":"PersistentVolumeClaim","kind"')}
+{{ end }}`;
+
+/** Charts whose releases have a namespace of their own. */
+class Place {
+  constructor(readonly client: Client, readonly source: string, readonly namespace: string) {}
+
+  async install(objects: readonly KubeObject[], name = "app", values: object = {}): Promise<void> {
+    const valuesContent = JSON.stringify({ objects, ...values });
+    const target = this.#chart(name);
+    const body = chart(target.name, {
+      chart: this.source,
+      targetNamespace: this.namespace,
+      valuesContent,
+    });
+    await untilPasses(() =>
+      this.client.patch(helmCharts, target, { type: APPLY, body }, { fieldManager: "test" })
+    );
+    await untilPasses(async () => {
+      const { metadata, status } = await this.client.get(helmCharts, target);
+      assert.equal(status.conditions[0].reason, "Installed", status.conditions[0].message);
+      assert.equal(status.observedGeneration, metadata.generation);
+    });
+  }
+
+  async remove(propagationPolicy: "Background" | "Orphan" = "Background"): Promise<void> {
+    await this.client.delete(helmCharts, this.#chart("app"), { propagationPolicy });
+    await untilPasses(() => assert.rejects(this.client.get(helmCharts, this.#chart("app"))));
+  }
+
+  async annotate(annotations: object): Promise<void> {
+    const patch = {
+      type: "application/merge-patch+json",
+      body: { metadata: { annotations } },
+    } as const;
+    await this.client.patch(helmCharts, this.#chart("app"), patch);
+  }
+
+  /** The UIDs of its claims, Secrets and ConfigMaps, by name. */
+  async uids(): Promise<Record<string, string | undefined>> {
+    const uids: Record<string, string | undefined> = {};
+    for (const resource of [persistentVolumeClaims, secrets, configMaps]) {
+      const query = { namespace: this.namespace, labelSelector: "owner!=helm" };
+      for (const { metadata } of (await this.client.list(resource, query)).items) {
+        if (!metadata.deletionTimestamp) uids[metadata.name!] = metadata.uid;
+      }
+    }
+    delete uids["kube-root-ca.crt"];
+    return uids;
+  }
+
+  /** The names that `balsa status` lists. */
+  async kept(): Promise<readonly string[]> {
+    return (await observeKeptObjects(this.client)).flatMap(({ objects }) => objects)
+      .flatMap((one) => one.split(` ${this.namespace}/`).slice(1)).sort();
+  }
+
+  #chart(name: string) {
+    return { namespace: "kube-system", name: `${this.namespace}-${name}` };
+  }
+}
+
+const CASES: Record<string, (place: Place, major: number) => Promise<void>> = {
+  /** As after a mistyped value. */
+  async dropped(place) {
+    await place.install([claim("data"), LOGIN, SETTINGS]);
+    const { data, login } = await place.uids();
+    await place.install([]);
+    assert.deepEqual(await place.uids(), { data, login });
+    assert.deepEqual(await place.kept(), ["data", "login"]);
+  },
+  async renamed(place, major) {
+    const objects = [claim("data"), LOGIN];
+    await place.install([...objects, SETTINGS], "app", { isUnreadable: major === 3 });
+    const { settings: _, ...before } = await place.uids();
+    await place.remove();
+    assert.deepEqual(await place.kept(), Object.keys(before).sort());
+    await place.install(objects, "next");
+    assert.deepEqual(await place.uids(), before);
+    assert.deepEqual(await place.kept(), major === 3 ? ["odd"] : []);
+  },
+  /** Its claim and its password are not objects of the release. */
+  async returned(place) {
+    const { metadata, spec } = claim("data");
+    const set = workload("StatefulSet", "db", {}, { volumeClaimTemplates: [{ metadata, spec }] });
+    const objects = [set, hook(LOGIN, "pre-install"), hook(claim("dumps"), "pre-install")];
+    await place.install(objects);
+    await untilPasses(async () => assert("data-db-0" in await place.uids()));
+    const before = await place.uids();
+    await place.remove();
+    await untilPasses(async () =>
+      assert.deepEqual(await place.kept(), ["data-db-0", "dumps", "login"])
+    );
+    await place.install(objects);
+    assert.deepEqual([await place.uids(), await place.kept()], [before, []]);
+  },
+  async stateless(place) {
+    await place.install([LOGIN, SETTINGS, workload("Deployment", "web")]);
+    await place.remove();
+    assert.deepEqual([await place.uids(), await place.kept()], [{}, []]);
+  },
+  async unmanaged(place) {
+    await place.install([SETTINGS]);
+    await place.annotate({ "helmcharts.helm.cattle.io/unmanaged": "true" });
+    await place.remove();
+    assert.deepEqual([Object.keys(await place.uids()), await place.kept()], [["settings"], []]);
+  },
+  async orphaned(place) {
+    await place.install([SETTINGS]);
+    await place.remove("Orphan");
+    assert.deepEqual([Object.keys(await place.uids()), await place.kept()], [["settings"], []]);
+  },
+  async applied(place) {
+    const body = { ...SETTINGS, data: { a: "1" } };
+    await place.install([body, LOGIN]);
+    const target = { namespace: place.namespace, name: "settings" };
+    await place.client.patch(configMaps, target, { type: APPLY, body }, { fieldManager: "argocd" });
+    await place.remove();
+    assert.deepEqual(Object.keys(await place.uids()), ["settings"]);
+  },
+};
+
+for (const [major, helm] of HELMS) {
+  systemTest(`Helm ${major} deletes no data, and nothing that others have`, [helm], async () => {
+    const dataDir = await makeDataDir();
+    const cluster = await startWithHelm(dataDir, freePort(), helm);
+    const client = await clientOf(cluster);
+    try {
+      await client.create(customResourceDefinitions, HELM_CHART_DEFINITION);
+      const source = await writeChart(dataDir, "generic", GENERIC_TEMPLATE + UNREADABLE);
+      await Promise.all(
+        Object.entries(CASES).map(([name, play]) => play(new Place(client, source, name), major)),
+      );
+    } finally {
+      client.close();
+      await cluster.stop();
+    }
+    await Deno.remove(dataDir, { recursive: true });
+  });
+}
