@@ -8,7 +8,6 @@ import { LocalStore } from "./member/local_store.ts";
 import type { StoreOptions } from "./member/config.ts";
 import type { ReleaseOutcome } from "./member/release_files.ts";
 import type { VersionOutcome } from "./member/version_change.ts";
-import type { StorageVersion } from "./mvcc/storage_version.ts";
 import type { Store } from "./store.ts";
 import type { TlsServerConfig } from "./base/http2/server.ts";
 import { serveEtcd } from "./wire/serve.ts";
@@ -91,8 +90,8 @@ export interface StoreGroup {
   list(): readonly MemberRecord[];
   /** Made by the leader, which may be another member. */
   change(request: ClusterRequest): Promise<ClusterOutcome>;
-  /** Raises the storage version if all members can read it, or lowers it and waits for their files. */
-  changeStorageVersion(version: StorageVersion): Promise<VersionOutcome>;
+  /** Raises the storage version to the newest, if all members can read it. */
+  raiseStorageVersion(): Promise<VersionOutcome>;
   /** Replaces this member's log and snapshots by files without the values compacted so far. */
   releaseFiles(): Promise<ReleaseOutcome>;
 }
@@ -135,7 +134,7 @@ export async function openServedStore(
         ownId: member.id,
         list: () => member.membership.list(),
         change: (request) => cluster.change(request),
-        changeStorageVersion: (version) => opened.versions.change(version),
+        raiseStorageVersion: () => opened.versions.raise(),
         releaseFiles: opened.releaseFiles,
       },
     };

@@ -35,7 +35,6 @@ ${
       "initial-cluster": CLUSTER_FLAGS["initial-cluster"],
       "initial-cluster-token": CLUSTER_FLAGS["initial-cluster-token"],
       "initial-advertise-peer-urls": CLUSTER_FLAGS["initial-advertise-peer-urls"],
-      "storage-version": MEMBER_FLAGS["storage-version"],
       ...RESTORE_FLAGS,
     },
   })

@@ -87,7 +87,7 @@ export const MEMBER_FLAGS = {
   "auto-compaction-mode": [choice(["periodic", "revision"]), "periodic", "unit of --auto-compaction-retention: time or revisions"],
   "auto-compaction-retention": [retention, "0", "history that automatic compaction keeps: hours, a duration such as 30m, or revisions; 0 = all"],
   "max-request-bytes": [integer(1024, MAX_REQUEST_BYTES), "1572864", "largest client request in bytes"],
-  "storage-version": [optional(integer(1, 2)), "", "change the data format of all members: 2 = with deltas, 1 = for earlier releases (default: unchanged; 2 for a new store)"],
+  "storage-version": [optional(integer(2, 2)), "", "raise the data format of all members to this version (default: the newest for a new store)"],
   "unsafe-no-fsync": [boolean, "false", "never sync the disk, for tests: a crash of the machine can lose or damage the data"],
   "log-level": [choice(["debug", "info", "warn", "error"]), "info", "lowest level that is logged"],
   "v": [integer(0), "0", "log more than --log-level: 1 = info, 3 = every rejection, 4 = debug; SIGUSR2 changes it", "verbosity"],

@@ -22,7 +22,7 @@ export const COMMANDS: CommandList = {
     load: () => import("./upgrade.ts"),
   },
   "storage-version": {
-    summary: "Show or change the format in which the cluster stores its objects",
+    summary: "Show or raise the format in which the cluster stores its objects",
     load: () => import("./storage_version.ts"),
   },
   server: {

@@ -164,7 +164,7 @@ const MISTAKES: readonly (readonly [args: string, line: RegExp])[] = [
     "secrets-encrypt rotate -d @directory",
     /rotate: no kubeconfig at \S+kubeconfig; is the cluster/,
   ],
-  ["storage-version 3", /there is no storage version 3; choose 1 or 2$/],
+  ["storage-version 1", /can't raise the storage version to 1; the newest is 2$/],
   ["storage-version 2 -d @directory", /no running cluster uses \S+; start it/],
   ["storage-version -d . --datastore-endpoint http://127.0.0.1:1", /both name a cluster/],
   ["config validate kubelet", /"kubelet" takes no configuration file; choose up, server or agent$/],

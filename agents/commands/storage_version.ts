@@ -1,4 +1,4 @@
-/** `balsa storage-version`: shows or changes the format in which the cluster stores objects. */
+/** `balsa storage-version`: shows or raises the format in which the cluster stores objects. */
 import { STORAGE_VERSION_FLAGS } from "../flags/server_flags.ts";
 import { unpaired } from "../flags/unpaired.ts";
 import { StartupError } from "../machine/startup_error.ts";
@@ -6,9 +6,8 @@ import { defineCommand } from "./command.ts";
 
 export const command = defineCommand({
   description:
-    "Shows the cluster's storage version, or changes it to VERSION while all servers run. With 2,\n" +
-    "built-in kinds are written as protobuf, which is faster, and releases up to 0.4.0 can't start.\n" +
-    "With 1, all objects are rewritten as JSON, which every release reads. Repeat the command after an\n" +
+    "Shows the cluster's storage version, or raises it to VERSION while all servers run. With 2,\n" +
+    "built-in kinds are written as protobuf, which is faster. Repeat the command after an\n" +
     "interruption.",
   operands: ["[VERSION]"],
   sections: { "Flags": STORAGE_VERSION_FLAGS },
@@ -22,8 +21,8 @@ export const command = defineCommand({
       : [],
   ],
   async run(flags, [given]) {
-    if (given !== undefined && given !== "1" && given !== "2") {
-      throw new StartupError(`there is no storage version ${given}`, "choose 1 or 2");
+    if (given !== undefined && given !== "2") {
+      throw new StartupError(`can't raise the storage version to ${given}`, "the newest is 2");
     }
     const { changeVersion, readVersion, withVersionAccess } = await import(
       "../operations/storage_version/change.ts"
@@ -38,16 +37,15 @@ export const command = defineCommand({
     await withVersionAccess(place, async (access) => {
       const found = await readVersion(access);
       if (given === undefined) return console.log(describeVersion(found));
-      const wanted = given === "1" ? 1 : 2;
-      if (wanted > found.version && typeof place === "string" && await canUndo(place)) {
+      if (found.version < 2 && typeof place === "string" && await canUndo(place)) {
         throw new StartupError(
           "the last upgrade is not confirmed, and its --undo needs the current storage version",
           "run balsa upgrade --confirm, which also raises the version",
         );
       }
-      const change = { wanted, timeoutMillis: flags.timeout * 1000, print: console.log } as const;
+      const change = { timeoutMillis: flags.timeout * 1000, print: console.log };
       if (await changeVersion(access, change)) return;
-      console.log(`the cluster already has storage version ${wanted}`);
+      console.log(`the cluster already has storage version ${given}`);
     });
     return 0;
   },

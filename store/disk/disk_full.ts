@@ -5,7 +5,7 @@
 
 /** Error codes for "no space": the file system is full, or the user's quota is exhausted. */
 const FULL_CODES: readonly string[] = ["ENOSPC", "EDQUOT"];
-/** EDQUOT on Linux, for which Deno 2.9.6 sets no code. */
+/** EDQUOT on Linux, for which Deno 2.9 sets no code. */
 const QUOTA_MESSAGE = "(os error 122)";
 
 /**

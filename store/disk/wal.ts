@@ -72,7 +72,6 @@ export interface ClosedSegment {
   /** No entry or marker in it has a smaller index; absent if an earlier process wrote it. */
   readonly firstIndex?: number;
   readonly lastIndex: number;
-  readonly version: number;
 }
 
 /** The segment that is written to, as creation or recovery leaves it. */
@@ -167,22 +166,14 @@ export class Wal {
     return this.#closed.length + 1;
   }
 
-  /** The highest storage version of a segment on the disk, or of the batch that is being written. */
-  get version(): number {
-    const all = [...this.#removing, ...this.#closed, this.#current.head];
-    const next = this.#batch.isEmpty ? 1 : this.#batchVersion;
-    return Math.max(next, ...all.map(({ version }) => version));
-  }
-
   /**
-   * @returns the index that kept snapshots must pass to release all segments that are retired or
-   * above a storage version; Infinity if none is retained, or if the current one is such a segment
+   * @returns the index that kept snapshots must pass to release all retired segments; Infinity if
+   * none is retained, or if the current one is such a segment
    */
-  lastUnwantedIndex(version: number): number {
+  lastRetiredIndex(): number {
     const retired = this.#retiredIndex;
-    if (this.#current.head.version > version || this.#firstIndex <= retired) return Infinity;
-    return this.#closed.findLast((one) => one.version > version || (one.firstIndex ?? 0) <= retired)
-      ?.lastIndex ?? Infinity;
+    if (this.#firstIndex <= retired) return Infinity;
+    return this.#closed.findLast((one) => (one.firstIndex ?? 0) <= retired)?.lastIndex ?? Infinity;
   }
 
   /** Ends a segment with records up to `index` at the next write, so that it can be released. */
@@ -380,9 +371,9 @@ export class Wal {
       version: this.#batchVersion,
       salt: this.#options.newSalt(),
     }, this.#options.segmentBytes);
-    const { file, head: { version } } = this.#current;
+    const { file } = this.#current;
     const [firstIndex, lastIndex] = [this.#firstIndex, this.#lastIndex];
-    this.#closed.push({ path: file.path, firstIndex, lastIndex, version });
+    this.#closed.push({ path: file.path, firstIndex, lastIndex });
     file.close();
     this.#current = current;
     this.#hasSpare = false;

@@ -86,7 +86,7 @@ export async function openWal(
   const closed: ClosedSegment[] = [];
   for (const { head, lastIndex } of findSkipped(disk, directory, names, snapshotIndex)) {
     replay.head(head);
-    closed.push({ path: `${directory}/${names[closed.length]}`, lastIndex, version: head.version });
+    closed.push({ path: `${directory}/${names[closed.length]}`, lastIndex });
   }
   using buffer = new SegmentBuffer();
   for (const name of names.slice(closed.length)) {
@@ -110,7 +110,7 @@ export async function openWal(
     if (apply) await replay.applyCommitted(apply, following < TAIL_SEGMENTS ? TAIL_BYTES : 0);
     replay.copyOutOf(bytes.buffer);
     if (isLast) return await resume({ disk, directory, options, closed, zeros }, scan, replay);
-    closed.push({ path, lastIndex: replay.lastIndex, version: scan.head!.version });
+    closed.push({ path, lastIndex: replay.lastIndex });
   }
   throw new Error("openWal needs an existing log");
 }

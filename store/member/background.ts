@@ -44,11 +44,6 @@ export class Background {
     this.#parts = parts;
   }
 
-  /** The storage version of the snapshot that is being written; 1 without one. */
-  get version(): number {
-    return this.#parts.snapshotter.pendingIndex === null ? 1 : this.#snapshotVersion;
-  }
-
   /** The next step checks whether history can be reclaimed. */
   resumeCompaction(): void {
     this.#isCompacting = true;
@@ -84,11 +79,10 @@ export class Background {
     snapshotter.start(head, machine.openSnapshot());
   }
 
-  /** True if a snapshot now is one of the two that replace retired files, or a higher version's. */
+  /** True if a snapshot now is one of the two that replace retired files. */
   #replacesFiles(): boolean {
-    const { applier, machine, snapshotter, wal } = this.#parts;
-    const last = wal.lastUnwantedIndex(machine.storageVersion);
-    return applier.index > Math.max(last, snapshotter.newest?.index ?? 0);
+    const { applier, snapshotter, wal } = this.#parts;
+    return applier.index > Math.max(wal.lastRetiredIndex(), snapshotter.newest?.index ?? 0);
   }
 
   /** @returns whether `slice` has more to do, and does not wait for values */

@@ -5,20 +5,19 @@ import { decodeObject, encodeObject } from "./peer_calls.ts";
 
 /** Index of the snapshot with which every new cluster begins. */
 export const FIRST_INDEX = 1;
+/** Members of 1.4.0 need it. */
 const VERSION = 1;
 
 export interface DescribedMember {
   readonly id: bigint;
   readonly peerUrls: readonly string[];
-  /** True if it has taken part already; undefined from members that don't report it. */
-  readonly isStarted?: boolean;
+  /** True if it has taken part already. */
+  readonly isStarted: boolean;
 }
 
 export interface Description {
-  /** 0 for members of releases that report only `clusterId` and `members`. */
-  readonly version: number;
   readonly clusterId: bigint;
-  /** Of the responding member; 0 if not reported. */
+  /** Of the responding member. */
   readonly id: bigint;
   /** True if its log holds no entry. */
   readonly isEmpty: boolean;
@@ -55,10 +54,9 @@ export function parseDescription(bytes: Uint8Array): Description | null {
     .map((one): DescribedMember => ({
       id: BigInt(`0x${one.id}`),
       peerUrls: one.peerUrls.map(String),
-      ...(typeof one.isStarted === "boolean" ? { isStarted: one.isStarted } : {}),
+      isStarted: one.isStarted === true,
     }));
   return {
-    version: typeof value.version === "number" ? value.version : 0,
     clusterId: BigInt(`0x${value.clusterId}`),
     id: isId(value.id) ? BigInt(`0x${value.id}`) : 0n,
     isEmpty: value.isEmpty === true,

@@ -52,8 +52,7 @@ export function planFirstStart(
     if (!response.isEmpty) {
       const problem = findProblem(start, other, response);
       if (problem !== null) return { kind: "refuse", problem };
-      // Members of earlier releases don't report whether a joining member participated before.
-      isConfirmed ||= response.isLeading || response.version === 0;
+      isConfirmed ||= response.isLeading;
     } else if (response.clusterId !== clusterId || response.id !== other.id) {
       // Another new member uses this address.
       continue;
@@ -79,7 +78,7 @@ function findProblem(
   const known = response.members.find((member) => member.id === id);
   // A member that is behind may not know of one that was just added.
   if (known === undefined) return isJoining ? null : `the cluster has no member ${own} any more`;
-  return known.isStarted ?? !isJoining ? `member ${own} has already been bootstrapped` : null;
+  return known.isStarted ? `member ${own} has already been bootstrapped` : null;
 }
 
 /** @returns whether a member starts without anything that it acknowledged or voted for */

@@ -12,18 +12,13 @@ const start: FirstStart = { id: OWN, clusterId: 7n, isJoining: false, others };
 function responseOf(id: bigint, changes: Partial<Description> = {}): Description {
   const members = [OWN, 2n, 3n].map((one) => ({ id: one, peerUrls: [], isStarted: one !== OWN }));
   const state = { isEmpty: false, isLeading: false };
-  return { version: 1, clusterId: 7n, id, ...state, members, ...changes };
+  return { clusterId: 7n, id, ...state, members, ...changes };
 }
 
 const leading = { isLeading: true };
 const empty = { isEmpty: true };
 const started = {
   members: [{ id: OWN, peerUrls: [], isStarted: true }],
-};
-const olderRelease = {
-  version: 0,
-  id: 0n,
-  members: [{ id: OWN, peerUrls: [] }],
 };
 
 const cases: [
@@ -48,9 +43,7 @@ const cases: [
   ["another cluster", [responseOf(2n, { clusterId: 8n })], /m2:2380 belongs to cluster 8, this/],
   ["another new cluster", [responseOf(2n, { ...empty, clusterId: 8n })], "wait"],
   ["another new member at the address", [responseOf(2n, { ...empty, id: 9n })], "wait"],
-  ["an earlier release runs already", [responseOf(2n, olderRelease)], /bootstrapped/],
   ["joins; the leader was told", [responseOf(2n, leading)], "begin", { isJoining: true }],
-  ["joins; an earlier release", [responseOf(2n, olderRelease)], "begin", { isJoining: true }],
   ["joins; one is behind", [responseOf(2n, { members: [] })], "wait", { isJoining: true }],
   ["joins; another is new, too", [responseOf(2n, empty)], "wait", { isJoining: true }],
   ["joined before", [responseOf(2n, started)], /bootstrapped/, { isJoining: true }],

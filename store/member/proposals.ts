@@ -4,7 +4,7 @@
  *   entry data := proposer's member id u64, batch id u56, storage version u8 (`entry_version.ts`),
  *                 batch of store/mvcc/command.ts
  */
-import { VERSION_BYTE, versionOfData } from "../entry_version.ts";
+import { VERSION_BYTE } from "../entry_version.ts";
 import { BATCH_BYTES } from "../limits.ts";
 import { appendCommand, type CommandKind, versionOfCommand } from "../mvcc/command.ts";
 import type { ApplyOutcome, Identity } from "../mvcc/outcome.ts";
@@ -56,8 +56,6 @@ interface ProposedBatch {
   readonly batch: Batch;
   /** Of the leader that it was sent to; 0 if a snapshot may include it. */
   readonly term: number;
-  /** That leader, if it might pass the batch on after its term; 0n for all later releases. */
-  readonly mayPassOn: bigint;
 }
 
 export class Proposals {
@@ -94,13 +92,6 @@ export class Proposals {
 
   get isWaitedFor(): boolean {
     return this.hasQueued || this.#waiting.size > 0;
-  }
-
-  /** The highest storage version of the commands that have no outcome yet. */
-  get version(): number {
-    const batches = [...this.#sealed, ...this.#waiting.values().map(({ batch }) => batch)];
-    const open = this.#dones.length > 0 ? versionOfData(this.#writer.view()) : 1;
-    return batches.reduce((most, { data }) => Math.max(most, versionOfData(data)), open);
   }
 
   /** Adds one command to the current batch. @returns null, or the reason for rejecting it */
@@ -151,26 +142,8 @@ export class Proposals {
   }
 
   /** The batch is in the log, or on its way to the leader of `term`; see `ProposedBatch`. */
-  wait(batch: Batch, term: number, mayPassOn = 0n): void {
-    this.#waiting.set(batch.id, { batch, term, mayPassOn });
-  }
-
-  /** @returns leaders of terms before `term` that might still forward proposals */
-  formerLeaders(term: number): ReadonlySet<bigint> {
-    const leaders = new Set<bigint>();
-    for (const one of this.#waiting.values()) {
-      if (one.term > 0 && one.term < term && one.mayPassOn !== 0n) leaders.add(one.mayPassOn);
-    }
-    return leaders;
-  }
-
-  /** A former leader has handled, or will not receive, the proposals sent before `term`. */
-  forgetLeader(id: bigint, term: number): void {
-    for (const one of this.#waiting.values()) {
-      if (one.mayPassOn !== id || one.term >= term) continue;
-      this.#waiting.set(one.batch.id, { ...one, mayPassOn: 0n });
-    }
-    this.proposeAgain(term);
+  wait(batch: Batch, term: number): void {
+    this.#waiting.set(batch.id, { batch, term });
   }
 
   /**
@@ -179,7 +152,7 @@ export class Proposals {
    */
   proposeAgain(term: number): void {
     const lost = [...this.#waiting.values()]
-      .filter((one) => one.term > 0 && one.term < term && one.mayPassOn === 0n)
+      .filter((one) => one.term > 0 && one.term < term)
       .map(({ batch }) => batch);
     for (const batch of lost) this.#waiting.delete(batch.id);
     for (const batch of lost.reverse()) this.putBack(batch);

@@ -3,32 +3,14 @@ import { deepEqual, equal } from "node:assert/strict";
 import { COMMAND } from "../mvcc/command.ts";
 import { Proposals } from "./proposals.ts";
 
-const OLD_LEADER = 7n;
-
-function proposed(mayPassOn: bigint): Proposals {
+Deno.test("a batch that went to a former leader is proposed again in the next term", () => {
   const proposals = new Proposals({ memberId: 1n, firstId: 1, deadline: () => 1_000 });
   proposals.add(COMMAND.put, new Uint8Array(3), undefined, () => {});
-  proposals.wait(proposals.take()!, 2, mayPassOn);
-  return proposals;
-}
-
-Deno.test("a batch that a former leader can't pass on is proposed again in the next term", () => {
-  const proposals = proposed(0n);
+  proposals.wait(proposals.take()!, 2);
   proposals.proposeAgain(2);
   equal(proposals.hasQueued, false, "its term is not over");
   proposals.proposeAgain(3);
   equal(proposals.hasQueued, true);
-});
-
-Deno.test("a batch that a former leader may pass on waits until that leader has handled it", () => {
-  const proposals = proposed(OLD_LEADER);
-  deepEqual([...proposals.formerLeaders(2)], []);
-  deepEqual([...proposals.formerLeaders(3)], [OLD_LEADER]);
-  proposals.proposeAgain(3);
-  equal(proposals.hasQueued, false);
-  proposals.forgetLeader(OLD_LEADER, 3);
-  equal(proposals.hasQueued, true);
-  deepEqual([...proposals.formerLeaders(4)], []);
 });
 
 Deno.test("a command that waits for a leader does not expire with a much older one", () => {

@@ -1,11 +1,7 @@
-/**
- * Changes the storage version of a store, from any of its members. It is raised only if every member
- * can read it. After it is lowered, each member replaces its newer files by writing snapshots, and
- * the change is finished when none has any left.
- */
+/** Raises the storage version of a store, from any of its members, if every member can read it. */
 import type { Log, Timer } from "../interfaces.ts";
 import { COMMAND } from "../mvcc/command.ts";
-import { NEWEST_VERSION, type StorageVersion } from "../mvcc/storage_version.ts";
+import { NEWEST_VERSION } from "../mvcc/storage_version.ts";
 import type { StoreFailure } from "../mvcc/types.ts";
 import { formatId } from "./identity.ts";
 import type { Member } from "./member.ts";
@@ -22,16 +18,13 @@ interface MemberVersions {
   readonly readable: number;
   /** In its state machine. */
   readonly applied: number;
-  /** The newest in its files, and in its proposals that are on their way. */
+  /** The same; members of 1.4.0 need it. */
   readonly written: number;
 }
 
 export type VersionOutcome =
   | { readonly kind: "changed" }
-  /**
-   * These members, by name, are down or run an earlier release. The version is not raised; it is
-   * lowered, but they might have newer files.
-   */
+  /** These members, by name, are down or can't read the version, which is not raised. */
   | { readonly kind: "unconfirmed"; readonly members: readonly string[] }
   | StoreFailure;
 
@@ -53,27 +46,17 @@ export class VersionChanges {
     return ask === ASK ? { ...this.#own() } : null;
   }
 
-  /**
-   * Resolves when every member that responds has the version, and no newer files. It can be
-   * repeated after any outcome.
-   * @param timeoutMillis snapshots of a large store take a while
-   */
-  async change(version: StorageVersion, timeoutMillis = 600_000): Promise<VersionOutcome> {
+  /** Resolves when every member has the newest version. It can be repeated after any outcome. */
+  async raise(timeoutMillis = 600_000): Promise<VersionOutcome> {
     const deadline = this.#timer.now() + timeoutMillis;
     const failure = await new Promise<StoreFailure | null>((done) => this.#member.readIndex(done));
     if (failure !== null) return failure;
-    // A member's last delta can arrive after another has responded, so the result is checked twice.
-    for (let checks = 0; this.#timer.now() < deadline;) {
-      const { found, members } = await this.#collect(version);
+    while (this.#timer.now() < deadline) {
+      const { found, members } = await this.#collect();
       if (this.#member.stopped) return { kind: "stopped" };
-      if (members.length > 0 && version > 1) return { kind: "unconfirmed", members };
-      const isDone = found.every((one) => one.applied === version && one.written <= version);
-      checks = isDone ? checks + 1 : 0;
-      if (checks === 2) {
-        return members.length === 0 ? { kind: "changed" } : { kind: "unconfirmed", members };
-      }
-      // Repeating it advances the log of an idle store, which a new snapshot needs.
-      const failure = isDone ? null : await this.#propose(version);
+      if (members.length > 0) return { kind: "unconfirmed", members };
+      if (found.every(({ applied }) => applied === NEWEST_VERSION)) return { kind: "changed" };
+      const failure = await this.#propose();
       if (failure !== null) return failure;
       await this.#pauses.wait(POLL_MILLIS);
     }
@@ -81,15 +64,15 @@ export class VersionChanges {
   }
 
   /**
-   * Repeats `change` until it succeeds, or the member stops.
+   * Repeats `raise` until it succeeds, or the member stops.
    * @param isReported false for the first version of a new store
    */
-  async pursue(version: StorageVersion, isReported: boolean): Promise<void> {
-    const member = this.#member;
+  async pursue(isReported: boolean): Promise<void> {
+    const [member, version] = [this.#member, NEWEST_VERSION];
     await member.serving;
     for (let reported = ""; !member.stopped; await this.#pauses.wait(RETRY_MILLIS)) {
       if (!isReported && member.machine.storageVersion === version) return;
-      const outcome = await this.change(version);
+      const outcome = await this.raise();
       if (outcome.kind === "changed") {
         return this.#log(isReported ? "warn" : "info", "every member has the storage version", {
           version,
@@ -106,12 +89,12 @@ export class VersionChanges {
   }
 
   #own(): MemberVersions {
-    const { machine, writtenVersion } = this.#member;
-    return { readable: NEWEST_VERSION, applied: machine.storageVersion, written: writtenVersion };
+    const applied = this.#member.machine.storageVersion;
+    return { readable: NEWEST_VERSION, applied, written: applied };
   }
 
   /** @returns the responses of the members that can read the version, and the names of the others */
-  async #collect(version: number): Promise<{ found: MemberVersions[]; members: string[] }> {
+  async #collect(): Promise<{ found: MemberVersions[]; members: string[] }> {
     const member = this.#member;
     const others = member.membership.list().filter(({ id }) => id !== member.id);
     const responses = await Promise.all(others.map(({ id }) => member.call(id, { ask: ASK })));
@@ -119,17 +102,17 @@ export class VersionChanges {
     for (const [i, { id, name }] of others.entries()) {
       const [readable, applied, written] = ["readable", "applied", "written"]
         .map((field) => Number(responses[i]?.[field]));
-      if (readable >= version) found.push({ readable, applied, written });
+      if (readable >= NEWEST_VERSION) found.push({ readable, applied, written });
       else members.push(name || formatId(id));
     }
     return { found, members };
   }
 
-  #propose(version: StorageVersion): Promise<StoreFailure | null> {
+  #propose(): Promise<StoreFailure | null> {
     return new Promise((resolve) =>
       this.#member.submit(
         COMMAND.storageVersion,
-        Uint8Array.of(version),
+        Uint8Array.of(NEWEST_VERSION),
         undefined,
         (outcome) => resolve(outcome.kind === "versionSet" ? null : outcome as StoreFailure),
       )

@@ -2,7 +2,6 @@
 import assert from "node:assert/strict";
 import { FakeDisk } from "../../tests/fakes/disk.ts";
 import { FakeTimer, seededRandom, settle } from "../../tests/fakes/timer.ts";
-import type { StorageVersion } from "../mvcc/storage_version.ts";
 import type { StoreOptions } from "./config.ts";
 import { LocalStore } from "./local_store.ts";
 import { openMember } from "./open.ts";
@@ -31,9 +30,9 @@ async function open(disk: FakeDisk, options: Partial<StoreOptions> = {}) {
     }
     return disk.writtenBytes - before;
   };
-  const change = async (version: StorageVersion) => {
+  const change = async () => {
     let kind = "";
-    void opened.versions.change(version).then((outcome) => kind = outcome.kind);
+    void opened.versions.raise().then((outcome) => kind = outcome.kind);
     while (kind === "") await timer.advance(100);
     return kind;
   };
@@ -72,28 +71,11 @@ Deno.test("an existing store keeps version 1 until it is raised", async () => {
   const { change, update } = await open(disk);
   assert.ok(await update(10) > 10 * NOISE.length);
   assert.deepEqual(fileVersions(disk), [1]);
-  assert.equal(await change(2), "changed");
+  assert.equal(await change(), "changed");
   await update(1);
   const again = await open(disk.crash());
   assert.equal(again.store.status().formatVersion, 2);
   await again.assertHistory(12);
-});
-
-Deno.test("the way back leaves only files of version 1, also after a power loss at any step", async () => {
-  const filled = new FakeDisk();
-  await (await open(filled, { snapshotCount: 5 })).update(12);
-  for (let steps = 1, kind = ""; kind !== "changed"; steps += 3) {
-    const disk = filled.crash();
-    const { change } = await open(disk);
-    disk.powerLossAtOperation = disk.operations + steps;
-    kind = await change(1);
-    const after = disk.crash((_, sector) => sector % 2 === 0);
-    if (kind === "changed") assert.deepEqual([fileVersions(after), steps > 20], [[1], true]);
-    const again = await open(after);
-    assert.equal(await again.change(1), "changed");
-    assert.deepEqual(fileVersions(after.crash()), [1]);
-    await again.assertHistory(13);
-  }
 });
 
 Deno.test("short deltas of long values cause a snapshot, which bounds the work of a start", async () => {

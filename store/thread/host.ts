@@ -14,7 +14,6 @@ import { MemberError } from "../member/member_error.ts";
 import { openServedStore, type ServedStore } from "../mod.ts";
 import type { Watcher } from "../mvcc/api.ts";
 import { COMMAND, type CommandKind } from "../mvcc/command.ts";
-import type { StorageVersion } from "../mvcc/storage_version.ts";
 import type { RangeRequest, WatchNotice, WatchRequest } from "../mvcc/types.ts";
 import { lasting } from "../mvcc/watch/event_batch.ts";
 import type { Store } from "../store.ts";
@@ -88,8 +87,7 @@ export class StoreHost {
       leaseRevoke: (id: bigint) => this.#served.store.leaseRevoke(id),
       leaseKeepAlive: (id: bigint) => this.#served.store.leaseKeepAlive(id),
       changeGroup: (request: ClusterRequest) => this.#served.group.change(request),
-      changeStorageVersion: (version: StorageVersion) =>
-        this.#served.group.changeStorageVersion(version),
+      raiseStorageVersion: () => this.#served.group.raiseStorageVersion(),
       releaseFiles: () => this.#served.group.releaseFiles(),
       setTls: (tls: TlsServerConfig) => this.#served.setTls(tls),
       startHistory: (options: unknown) => {

@@ -72,7 +72,7 @@ export async function openThreadedStore(
       ownId: store.status().memberId,
       list: () => store.members,
       change: (change) => store.call("changeGroup", change),
-      changeStorageVersion: (version) => store.call("changeStorageVersion", version),
+      raiseStorageVersion: () => store.call("raiseStorageVersion", undefined),
       releaseFiles: () => store.call("releaseFiles", undefined),
     },
   };

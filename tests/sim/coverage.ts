@@ -28,7 +28,6 @@ export class Coverage {
   /** By each member. */
   deltasApplied = 0;
   versionsRaised = 0;
-  versionsLowered = 0;
   filesReleased = 0;
   tailsLost = 0;
   readsFailed = 0;
@@ -36,8 +35,6 @@ export class Coverage {
   readsDelayed = 0;
   /** Readers that continued after a leader's snapshot had replaced their state. */
   replacedStatesRead = 0;
-  /** Machines that returned to the earlier release. */
-  downgrades = 0;
   /** Requests rejected by an alarm or by auth. */
   refusedByRule = 0;
   messages = 0;

@@ -93,8 +93,6 @@ Deno.test(`${SEEDS} seeds of a simulated minute hold, and exercise what they sho
   ok(total.authChanges > SEEDS / 3, `${total.authChanges} changes of auth`);
   ok(total.deltasApplied > 100 * SEEDS, `${total.deltasApplied} deltas`);
   ok(total.versionsRaised > SEEDS / 20, `${total.versionsRaised} storage versions raised`);
-  ok(total.versionsLowered > SEEDS / 20, `${total.versionsLowered} storage versions lowered`);
-  ok(total.downgrades > SEEDS / 20, `${total.downgrades} downgrades`);
   ok(total.filesReleased > SEEDS / 4, `${total.filesReleased} releases of files`);
   for (
     const name of ["readsFailed", "readsDamaged", "readsDelayed", "replacedStatesRead"] as const

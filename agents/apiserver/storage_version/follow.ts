@@ -5,6 +5,7 @@ import { encodeUtf8 } from "../../api/text/utf8.ts";
 import type { Clock, Log } from "../interfaces.ts";
 import { encodeKey } from "../registry.ts";
 import { expectKind, followKey } from "../storage/follow_key.ts";
+import { writeFence } from "./fence.ts";
 import {
   type Acknowledgement,
   ACKNOWLEDGEMENTS,
@@ -14,9 +15,7 @@ import {
   type StorageVersion,
   type StoredRecord,
   VERSION_KEY,
-  writtenVersionOf,
 } from "./record.ts";
-import { rewriteAsJson, writeFence } from "./rewrite.ts";
 import { establishVersion } from "./start.ts";
 
 export interface VersionDeps {
@@ -27,7 +26,7 @@ export interface VersionDeps {
   /** False = objects are written as JSON in every version. */
   readonly allowsProtobuf: boolean;
   /** Of the built-in store, whose own formats follow the cluster's version. */
-  readonly changeStoreVersion?: StoreGroup["changeStorageVersion"];
+  readonly changeStoreVersion?: StoreGroup["raiseStorageVersion"];
 }
 
 export class VersionFollower {
@@ -42,10 +41,7 @@ export class VersionFollower {
   /** Errors: rejects with StartupError, without a write, if the server can't read the data. */
   static async open(found: StoredRecord, deps: VersionDeps): Promise<VersionFollower> {
     const follower = new VersionFollower(deps);
-    const record = await establishVersion(deps.store, found, deps.allowsProtobuf);
-    await follower.#use(record);
-    // A new store has the newest version, also if its cluster doesn't. `follow` reports failures.
-    if (record.version === 1) await follower.#changeStore(record).catch(() => {});
+    await follower.#use(await establishVersion(deps.store, found, deps.allowsProtobuf));
     return follower;
   }
 
@@ -65,38 +61,30 @@ export class VersionFollower {
     return followKey(this.#deps, VERSION_KEY, (kv) => this.#take(kv, name));
   }
 
-  /** The only place where a server starts or stops to write a version. */
-  async #use(record: StoredRecord): Promise<void> {
+  /** The only place where a server starts to write a version. */
+  async #use({ version }: StoredRecord): Promise<void> {
     const { allowsProtobuf, store } = this.#deps;
-    const written = writtenVersionOf(record);
-    if (written >= 2 && allowsProtobuf) await writeFence(store, record);
-    this.#written = written;
+    if (version >= 2 && allowsProtobuf) await writeFence(store);
+    this.#written = version;
   }
 
-  /** Errors: rejects if a member of the store is down, or runs an earlier release. */
-  async #changeStore(record: StoredRecord): Promise<void> {
+  /** Errors: rejects if a member of the store is down. */
+  async #raiseStore({ version }: StoredRecord): Promise<void> {
     const { changeStoreVersion, store } = this.#deps;
-    if (changeStoreVersion === undefined || record.step === "checking") return;
-    const version = writtenVersionOf(record);
-    if (record.step === undefined && store.status().formatVersion === version) return;
-    const outcome = await changeStoreVersion(version);
+    if (changeStoreVersion === undefined || (store.status().formatVersion ?? 1) >= version) return;
+    const outcome = await changeStoreVersion();
     if (outcome.kind !== "unconfirmed") return void expectKind(outcome, "changed");
     throw new Error(`store members that don't respond: ${outcome.members.join(", ")}`);
   }
 
   async #take(kv: KeyValue | undefined, name: string): Promise<void> {
-    const { log, store } = this.#deps;
+    const { store } = this.#deps;
     const record = this.#decode(kv);
-    // A server that started during the change was not waited for.
-    const hasMissedChange = record.version < this.#written;
     await this.#use(record);
-    const isRewriting = record.step === "rewriting" || hasMissedChange;
-    const problem = isRewriting ? await rewriteAsJson(store, record) : undefined;
-    if (problem !== undefined) log("error", "failed to return to storage version 1", { problem });
-    await this.#changeStore(record);
+    await this.#raiseStore(record);
     if (record.step === undefined) return;
     const member = BigInt.asUintN(64, store.status().memberId).toString(16);
-    const acknowledgement: Acknowledgement = { reads: NEWEST_VERSION, member, problem };
+    const acknowledgement: Acknowledgement = { reads: NEWEST_VERSION, member };
     const value = encodeUtf8(JSON.stringify(acknowledgement));
     const success = [{ kind: "put", key: encodeKey(ACKNOWLEDGEMENTS + name), value } as const];
     const compare = [isUnchanged(record)];

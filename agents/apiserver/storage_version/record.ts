@@ -19,8 +19,7 @@ export interface VersionRecord {
   readonly version: StorageVersion;
   /**
    * The step of a change, which every server acknowledges; absent = none is in progress.
-   * checking: servers write version 1. raising: they write `version`. rewriting: they convert all
-   * data to version 1.
+   * Releases up to 1.4.0 could lower the version, and can have left the step `rewriting`.
    */
   readonly step?: typeof STEPS[number];
 }
@@ -36,13 +35,6 @@ export interface Acknowledgement {
   readonly reads: number;
   /** ID of its store member, hexadecimal. */
   readonly member: string;
-  /** Why it could not complete the step; absent = it has. */
-  readonly problem?: string;
-}
-
-/** PURE. The version in which servers write. */
-export function writtenVersionOf({ step, version }: VersionRecord): StorageVersion {
-  return step === "checking" || step === "rewriting" ? 1 : version;
 }
 
 /** PURE. */
@@ -59,7 +51,7 @@ export function decodeRecord(kv: KeyValue | undefined): StoredRecord {
   if (version > NEWEST_VERSION) {
     throw new StartupError(
       `the cluster has storage version ${version}, and this release reads up to ${NEWEST_VERSION}`,
-      `use the later release, or first run balsa storage-version ${NEWEST_VERSION} with it`,
+      "use the later release",
     );
   }
   const known = STEPS.find((one) => one === step);

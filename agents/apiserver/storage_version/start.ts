@@ -15,6 +15,7 @@ import {
   unreadable,
 } from "../registry.ts";
 import { expectKind, readValue } from "../storage/follow_key.ts";
+import { FENCE_KEY } from "./fence.ts";
 import {
   decodeRecord,
   encodeRecord,
@@ -24,10 +25,10 @@ import {
   type StoredRecord,
   VERSION_KEY,
 } from "./record.ts";
-import { FENCE_KEY, pagesOf } from "./rewrite.ts";
 
 /** Every kube-apiserver writes this key, and Balsa does not. */
 const UPSTREAM_KEY = `${REGISTRY_ROOT}ranges/servicenodeports`;
+const PAGE = 64;
 
 /** Errors: rejects with StartupError if this release does not know the version. */
 export async function readRecord(store: Pick<Store, "range">): Promise<StoredRecord> {
@@ -91,6 +92,17 @@ export async function rejectOtherKeys(stored: Store, decrypted: Store): Promise<
     }
   }
   rejectUnreadable(failed);
+}
+
+async function* pagesOf(store: Store, prefix: string): AsyncGenerator<readonly KeyValue[]> {
+  const rangeEnd = encodePrefixEnd(prefix);
+  for (let key = encodeKey(prefix);;) {
+    const response = await store.range({ kind: "range", key, rangeEnd, limit: PAGE });
+    const { kvs, more } = expectKind(response, "range");
+    if (kvs.length > 0) yield kvs;
+    if (!more) return;
+    key = Uint8Array.of(...kvs.at(-1)!.key, 0);
+  }
 }
 
 /** False for kinds that Balsa does not know, and for upstream's own records. */

@@ -85,7 +85,7 @@ Deno.test("the storage version is shown with the next step, and is not a problem
   const releases = [{ release: "new", previous: "old" }];
   assert.match(lineOf({ storage: { version: 1 } }), /^version 1; balsa storage-version 2 /);
   assert.equal(lineOf({ storage: { version: 1 }, releases }), "version 1");
-  assert.match(lineOf({ storage: { version: 2, step: "rewriting" } }), /storage-version 1$/);
+  assert.match(lineOf({ storage: { version: 2, step: "rewriting" } }), /storage-version 2$/);
   assert.equal(lineOf({ storage: undefined }), "unknown");
 });
 

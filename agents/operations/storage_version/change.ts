@@ -1,4 +1,4 @@
-/** Reads and changes the storage version of a running cluster, by the steps of `plan_change.ts`. */
+/** Reads and raises the storage version of a running cluster, by the steps of `plan_change.ts`. */
 import { denoDeps, openRemoteStore, type RemoteStoreConfig } from "../../../store/client.ts";
 import type { KeyValue, Store } from "../../../store/mod.ts";
 import { decodeStoredValue } from "../../api/stored_value.ts";
@@ -8,7 +8,6 @@ import {
   decodeRecord,
   encodeRecord,
   isUnchanged,
-  type StorageVersion,
   type StoredRecord,
   VERSION_KEY,
   type VersionRecord,
@@ -26,8 +25,6 @@ const LEASES = `${REGISTRY_ROOT}leases/kube-system/`;
 /** Of `identity_lease.ts`, and of kube-apiserver. */
 const SERVER_LEASE = /^apiserver-[a-z\d]{26}$/;
 const POLL_MILLIS = 100;
-/** The servers continue to rewrite after this time, and the next call finds less to do. */
-const REWRITE_MILLIS = 900_000;
 
 export interface VersionAccess {
   readonly store: Store;
@@ -36,7 +33,6 @@ export interface VersionAccess {
 }
 
 export interface VersionChange {
-  readonly wanted: StorageVersion;
   /** Time for the servers to acknowledge a step. */
   readonly timeoutMillis: number;
   readonly print: (line: string) => void;
@@ -77,11 +73,11 @@ export async function readVersion({ store }: VersionAccess): Promise<StoredRecor
 
 /**
  * @returns false if the cluster has the version already
- * Errors: rejects with StartupError; the next call completes the change, or reverses it.
+ * Errors: rejects with StartupError; the next call completes the change.
  */
 export async function changeVersion(access: VersionAccess, change: VersionChange) {
   const found = await readVersion(access);
-  const steps = planChange(found, change.wanted);
+  const steps = planChange(found);
   let current = found;
   for (const next of steps) {
     current = await write(access.store, current, next);
@@ -96,16 +92,10 @@ export async function changeVersion(access: VersionAccess, change: VersionChange
 }
 
 function progressOf({ step, version }: VersionRecord): string {
-  switch (step) {
-    case "checking":
-      return "checking that all servers can change the storage version";
-    case "raising":
-      return `the servers start to write storage version ${version}`;
-    case "rewriting":
-      return "the servers rewrite all objects as JSON";
-    case undefined:
-      return `the cluster has storage version ${version}`;
-  }
+  if (step === undefined) return `the cluster has storage version ${version}`;
+  return step === "checking"
+    ? "checking that all servers can change the storage version"
+    : `the servers start to write storage version ${version}`;
 }
 
 async function write(store: Store, old: StoredRecord, next: VersionRecord): Promise<StoredRecord> {
@@ -137,19 +127,15 @@ async function waitForServers(
   { timeoutMillis }: VersionChange,
 ): Promise<void> {
   const { clock } = access;
-  const millis = record.step === "rewriting" ? REWRITE_MILLIS : timeoutMillis;
-  for (const endMillis = clock.nowMillis() + millis;; await sleep(clock, POLL_MILLIS)) {
+  for (const endMillis = clock.nowMillis() + timeoutMillis;; await sleep(clock, POLL_MILLIS)) {
     const observed = await observeServers(access);
     if ((await readVersion(access)).modRevision !== record.modRevision) throw overtaken();
-    for (const { problem } of observed.acknowledgements.values()) {
-      if (problem !== undefined) throw new StartupError(problem, `repair or delete them; ${AGAIN}`);
-    }
-    const missing = missingServers(observed, 2);
+    const missing = missingServers(observed);
     if (missing.length === 0) return;
     if (clock.nowMillis() < endMillis) continue;
     throw new StartupError(
       `the storage version ${record.step === "checking" ? "stays" : "is"} ${record.version}: ` +
-        `no response within ${millis / 1000} s from ${missing.join(", ")}`,
+        `no response within ${timeoutMillis / 1000} s from ${missing.join(", ")}`,
       "every server must run this release: start or upgrade it; if it no longer exists, remove it " +
         `(balsa member remove NAME, kubectl -n kube-system delete lease NAME); ${AGAIN}`,
     );

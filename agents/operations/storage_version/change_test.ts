@@ -8,8 +8,8 @@ import { formatMicroTime } from "../../api/time.ts";
 import { readRegistry } from "../../apiserver/cache/read_registry.ts";
 import { decodeKey } from "../../apiserver/registry.ts";
 import { readValue } from "../../apiserver/storage/follow_key.ts";
-import { type StorageVersion, VERSION_KEY } from "../../apiserver/storage_version/record.ts";
-import { FENCE_KEY } from "../../apiserver/storage_version/rewrite.ts";
+import { VERSION_KEY } from "../../apiserver/storage_version/record.ts";
+import { FENCE_KEY } from "../../apiserver/storage_version/fence.ts";
 import { systemClock } from "../../machine/clock.ts";
 import { encode } from "../../apiserver/shared_values/shared_keys.ts";
 import { changeVersion, readVersion, type VersionAccess } from "./change.ts";
@@ -54,8 +54,8 @@ class Cluster implements AsyncDisposable, VersionAccess {
   }
 
   /** @param print can interrupt the change with an exception */
-  change(wanted: StorageVersion, timeoutMillis = 60_000, print = (_line: string) => {}) {
-    return changeVersion(this, { wanted, timeoutMillis, print });
+  change(timeoutMillis = 60_000, print = (_line: string) => {}) {
+    return changeVersion(this, { timeoutMillis, print });
   }
 
   async version(): Promise<string> {
@@ -102,7 +102,7 @@ Deno.test("a new cluster has version 2; with application/json a server still wri
   await using cluster = new Cluster();
   assert.equal(await cluster.writesProtobuf(await cluster.start()), true);
   assert.equal(await cluster.version(), "2");
-  assert.equal(await cluster.change(2), false);
+  assert.equal(await cluster.change(), false);
   assert.equal(await cluster.writesProtobuf(await cluster.start(AS_JSON)), false);
 });
 
@@ -111,7 +111,7 @@ Deno.test("an existing cluster writes JSON until its version is raised on all se
   const servers = [await cluster.start(), await cluster.start()];
   for (const api of servers) assert.equal(await cluster.writesProtobuf(api), false);
   assert.deepEqual(await cluster.protobufKeys(), []);
-  assert.equal(await cluster.change(2), true);
+  assert.equal(await cluster.change(), true);
   assert.deepEqual(await cluster.protobufKeys(), [FENCE_KEY]);
   for (const api of servers) assert.equal(await cluster.writesProtobuf(api), true);
   assert.equal(await cluster.writesProtobuf(await cluster.start()), true);
@@ -133,15 +133,15 @@ Deno.test("the expired Lease of a server's earlier address does not block a chan
   assert.equal(created.status, 201);
   await cluster.stop(earlier);
   await cluster.start();
-  assert.equal(await cluster.change(2), true);
+  assert.equal(await cluster.change(), true);
 });
 
 Deno.test("the version stays if a member or the holder of a Lease does not respond", async () => {
   await using cluster = await Cluster.withJson();
-  await assert.rejects(cluster.change(2, 0), /stays 1: no response .* from any API server/);
+  await assert.rejects(cluster.change(0), /stays 1: no response .* from any API server/);
   const api = await cluster.start();
   cluster.stoppedMembers = [{ id: "abc", name: "three" }];
-  await assert.rejects(cluster.change(2, 0), /stays 1: .* from server three/);
+  await assert.rejects(cluster.change(0), /stays 1: .* from server three/);
   cluster.stoppedMembers = [];
   const leases = "/apis/coordination.k8s.io/v1/namespaces/kube-system/leases";
   const name = `apiserver-${"a".repeat(26)}`;
@@ -149,92 +149,39 @@ Deno.test("the version stays if a member or the holder of a Lease does not respo
     metadata: { name, labels: { "kubernetes.io/hostname": "old" } },
   });
   await assert.rejects(
-    cluster.change(2, 300),
+    cluster.change(300),
     /the API server on old with the Lease apiserver-aaa/,
   );
   assert.equal(await cluster.version(), "1");
   assert.deepEqual(await cluster.protobufKeys(), []);
   await api.ask("DELETE", `${leases}/${name}`);
-  await cluster.change(2);
+  await cluster.change();
   assert.equal(await cluster.version(), "2");
 });
 
-Deno.test("the way back rewrites all objects as JSON, with their content, expiry and encryption", async () => {
-  await using cluster = new Cluster();
-  const servers = [await cluster.start(ENCRYPTED), await cluster.start(ENCRYPTED)];
-  const [api] = servers;
-  for (let i = 0; i < 150; i++) await cluster.writesProtobuf(api);
-  await api.ask("POST", `${DEFAULT}/secrets`, { metadata: { name: "s" }, data: { a: "/w==" } });
-  const involvedObject = { namespace: "default" };
-  await api.ask("POST", `${DEFAULT}/events`, { metadata: { name: "e" }, involvedObject });
-  const content = async () => {
-    const lists = ["configmaps", "secrets", "events"].map((it) =>
-      api.ask("GET", `${DEFAULT}/${it}`)
-    );
-    return (await Promise.all(lists))
-      .map(({ text }) =>
-        JSON.parse(text.replace(/"resourceVersion":"\d+"/g, '"resourceVersion":""'))
-      );
-  };
-  const [before, { lease }] = [await content(), await cluster.get("/registry/events/default/e")];
-  await cluster.change(1);
-  assert.equal(await cluster.version(), "1");
-  assert.deepEqual(await cluster.protobufKeys(), []);
-  assert.deepEqual(await content(), before);
-  assert(lease !== 0n && (await cluster.get("/registry/events/default/e")).lease === lease);
-  const { modRevision, value, version } = await cluster.get("/registry/secrets/default/s");
-  assert.match(new TextDecoder().decode(value), /^k8s:enc:secretbox:v1:one:/);
-  assert.equal(version, 2);
-  assert((await cluster.get(FENCE_KEY)).modRevision > modRevision);
-  for (const one of servers) assert.equal(await cluster.writesProtobuf(one), false);
-});
-
-Deno.test("the way back names a value that it can't read, and earlier releases stay excluded", async () => {
-  await using cluster = new Cluster();
-  await cluster.start();
-  await cluster.put("/registry/secrets/default/s", "k8s:enc:aesgcm:v1:lost:…");
-  await assert.rejects(
-    cluster.change(1),
-    /rewritten as JSON: 1; .*\/registry\/secrets\/default\/s/,
-  );
-  assert.equal(await cluster.version(), "2 rewriting");
-  assert.deepEqual(await cluster.protobufKeys(), [FENCE_KEY]);
-  await cluster.delete("/registry/secrets/default/s");
-  await cluster.change(1);
-  assert.deepEqual(await cluster.protobufKeys(), []);
-});
-
-Deno.test("a change that ends at any step can be completed or reversed, also after a restart", async () => {
-  for (const [wanted, next] of [[1, 1], [1, 2], [2, 1], [2, 2]] as const) {
-    for (const lastStep of [1, 2]) {
-      await using cluster = wanted === 1 ? new Cluster() : await Cluster.withJson();
-      const first = await cluster.start();
-      let steps = 0;
-      const interrupt = () => assert(++steps < lastStep, "interrupted");
-      await assert.rejects(cluster.change(wanted, 60_000, interrupt), /interrupted/);
-      await cluster.writesProtobuf(first);
-      await cluster.stop(first);
-      const api = await cluster.start();
-      await cluster.change(next);
-      assert.equal(await cluster.version(), String(next));
-      if (next === 2) await until(() => cluster.writesProtobuf(api), 5);
-      else assert.equal(await cluster.writesProtobuf(api), false);
-      const keys = await cluster.protobufKeys();
-      assert(next === 2 ? keys.includes(FENCE_KEY) : keys.length === 0, keys.join());
-    }
+Deno.test("a change that ends at any step can be completed, also after a restart", async () => {
+  for (const lastStep of [1, 2]) {
+    await using cluster = await Cluster.withJson();
+    const first = await cluster.start();
+    let steps = 0;
+    const interrupt = () => assert(++steps < lastStep, "interrupted");
+    await assert.rejects(cluster.change(60_000, interrupt), /interrupted/);
+    await cluster.writesProtobuf(first);
+    await cluster.stop(first);
+    const api = await cluster.start();
+    await cluster.change();
+    assert.equal(await cluster.version(), "2");
+    await until(() => cluster.writesProtobuf(api), 5);
+    assert((await cluster.protobufKeys()).includes(FENCE_KEY));
   }
 });
 
-Deno.test("a server that starts while the version is lowered rewrites its own writes", async () => {
-  await using cluster = new Cluster();
-  const api = await startRealApi({ store: cluster.store, port: 0 });
-  try {
-    await cluster.put(VERSION_KEY, '{"version":1}');
-    await api.server.listen();
-    await until(async () => (await cluster.protobufKeys()).length === 0, 5);
-  } finally {
-    await api.close();
-  }
+Deno.test("a cluster that an earlier release has begun to lower opens, and returns to version 2", async () => {
+  await using cluster = await Cluster.withJson();
+  await cluster.put(VERSION_KEY, '{"version":2,"step":"rewriting"}');
+  assert.equal(await cluster.writesProtobuf(await cluster.start()), true);
+  await cluster.change();
+  assert.equal(await cluster.version(), "2");
 });
 
 Deno.test("an unknown version: a running server rejects writes, and none starts", async () => {
@@ -297,24 +244,19 @@ Deno.test("a server that decrypts none of the Secrets writes nothing; one lost k
 Deno.test("the built-in store follows the version, and a change waits for all its members", async () => {
   await using cluster = new Cluster();
   const status = cluster.store.status();
-  let [formatVersion, members] = [2, [] as string[]];
+  let [formatVersion, members] = [1, ["two"]];
   cluster.store.status = () => ({ ...status, formatVersion });
-  const changeStoreVersion = (version: StorageVersion) => {
+  const changeStoreVersion = () => {
     if (members.length > 0) return Promise.resolve({ kind: "unconfirmed", members } as const);
-    formatVersion = version;
+    formatVersion = 2;
     return Promise.resolve({ kind: "changed" } as const);
   };
   await cluster.stop(await cluster.start({ ...AS_JSON, changeStoreVersion }));
-  assert.equal(formatVersion, 1);
   const api = await cluster.start({ changeStoreVersion });
-  assert.equal(formatVersion, 1);
-  await cluster.change(2);
-  assert.equal(formatVersion, 2);
-  members = ["two"];
-  const lowered = cluster.change(1);
-  await until(async () => (await cluster.protobufKeys()).length === 0, 5);
-  assert.deepEqual([await cluster.version(), formatVersion], ["2 rewriting", 2]);
+  const raised = cluster.change();
+  await until(async () => (await cluster.protobufKeys()).length > 0, 5);
+  assert.deepEqual([await cluster.version(), formatVersion], ["2 raising", 1]);
   members = [];
-  await until(async () => (api.clock.advance(1_000), await cluster.version() === "1"), 5);
-  assert.deepEqual([await lowered, formatVersion], [true, 1]);
+  await until(async () => (api.clock.advance(1_000), await cluster.version() === "2"), 5);
+  assert.deepEqual([await raised, formatVersion], [true, 2]);
 });

@@ -1,11 +1,11 @@
 /**
- * PURE. The steps from one storage version to another. Each begins when every server has
+ * PURE. The steps that raise the storage version. Each begins when every server has
  * acknowledged the one before; an interrupted change starts again at its first step.
  */
-import type {
-  Acknowledgement,
-  StorageVersion,
-  VersionRecord,
+import {
+  type Acknowledgement,
+  NEWEST_VERSION,
+  type VersionRecord,
 } from "../../apiserver/storage_version/record.ts";
 
 export interface ObservedServers {
@@ -18,23 +18,20 @@ export interface ObservedServers {
 }
 
 /** @returns the records to write, in order */
-export function planChange(found: VersionRecord, wanted: StorageVersion): readonly VersionRecord[] {
-  const { step, version } = found;
-  if (version === wanted && step === undefined) return [];
-  if (version === 1 && wanted === 1) return [{ version }];
+export function planChange({ step, version }: VersionRecord): readonly VersionRecord[] {
+  if (version === NEWEST_VERSION && step === undefined) return [];
   return [
     { version, step: "checking" },
-    { version: 2, step: wanted === 2 ? "raising" : "rewriting" },
-    { version: wanted },
+    { version: NEWEST_VERSION, step: "raising" },
+    { version: NEWEST_VERSION },
   ];
 }
 
-/** Earlier releases acknowledge nothing, and neither do stopped servers. @returns their names */
+/** Stopped servers acknowledge nothing. @returns their names */
 export function missingServers(
   { acknowledgements, leases, members }: ObservedServers,
-  version: StorageVersion,
 ): readonly string[] {
-  const able = new Map([...acknowledgements].filter(([, { reads }]) => reads >= version));
+  const able = new Map([...acknowledgements].filter(([, { reads }]) => reads >= NEWEST_VERSION));
   const ids = new Set([...able.values()].map(({ member }) => member));
   const missing = [
     ...members.filter(({ id }) => !ids.has(id)).map(({ name }) => `server ${name}`),
@@ -47,13 +44,7 @@ export function missingServers(
 
 /** For `balsa status` and `balsa storage-version`. */
 export function describeVersion({ step, version }: VersionRecord): string {
-  if (step !== undefined) {
-    const wanted = version === 1 || step === "raising"
-      ? "2"
-      : step === "rewriting"
-      ? "1"
-      : "1 or 2";
-    return `version ${version}, in a change; if it was interrupted, run balsa storage-version ${wanted}`;
-  }
-  return `version ${version}`;
+  const advice =
+    `, in a change; if it was interrupted, run balsa storage-version ${NEWEST_VERSION}`;
+  return `version ${version}${step === undefined ? "" : advice}`;
 }

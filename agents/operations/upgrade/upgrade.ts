@@ -4,7 +4,6 @@
  */
 import { join } from "node:path";
 import { ARCHIVES_DIRECTORY } from "../../apiserver/http/release_archives.ts";
-import { NEWEST_VERSION } from "../../apiserver/storage_version/record.ts";
 import { sleep, systemClock as clock, within } from "../../machine/clock.ts";
 import { messageOf } from "../../machine/log.ts";
 import { StartupError } from "../../machine/startup_error.ts";
@@ -146,7 +145,7 @@ class Upgrade {
       print("on the upgraded machines, the earlier releases in /opt can be deleted");
     }
     // Only now: no server can return to a release that reads less.
-    const change = { wanted: NEWEST_VERSION, timeoutMillis: timeout * 1000, print };
+    const change = { timeoutMillis: timeout * 1000, print };
     const isRaised = await withVersionAccess(dataDir, (access) => changeVersion(access, change));
     if (due.length === 0 && !isRaised) print("there is nothing to confirm");
   }

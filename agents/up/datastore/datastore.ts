@@ -152,7 +152,7 @@ async function openOwn(config: DatastoreConfig, log: Log): Promise<Datastore> {
       store,
       detail: `one member in ${dataDirectory}${api}, revision ${store.revision}`,
       consistentReads: "applied",
-      changeVersion: served.group.changeStorageVersion,
+      changeVersion: served.group.raiseStorageVersion,
       releaseFiles: served.group.releaseFiles,
       etcdPort: servedPort,
       failed: served.failed,
@@ -212,7 +212,7 @@ async function inGroup(
     detail: `${group.name}, one of ${count} server${count === 1 ? "" : "s"}, ` +
       `revision ${store.revision}`,
     consistentReads: "quorum",
-    changeVersion: served.group.changeStorageVersion,
+    changeVersion: served.group.raiseStorageVersion,
     releaseFiles: served.group.releaseFiles,
     isOnlyServer: () => served.group.list().length === 1,
     etcdPort: null,

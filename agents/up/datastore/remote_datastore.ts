@@ -22,7 +22,7 @@ export interface Datastore {
   /** True while the store of this server has no other member; absent for any other store. */
   readonly isOnlyServer?: () => boolean;
   /** Changes the storage version of the built-in store. */
-  readonly changeVersion?: StoreGroup["changeStorageVersion"];
+  readonly changeVersion?: StoreGroup["raiseStorageVersion"];
   /** Removes the files of the built-in store that contain compacted values. */
   readonly releaseFiles?: StoreGroup["releaseFiles"];
   /** Port of the etcd API on 127.0.0.1; null = none. */

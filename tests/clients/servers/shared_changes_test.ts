@@ -61,7 +61,6 @@ systemTest(
     const changes = [
       "secrets-encrypt enable",
       "certificate rotate-ca",
-      "storage-version 1 --timeout 5s",
     ];
     const results = await Promise.all(
       changes.map((line) => balsa(...line.split(" "), "-d", one.dataDir)),

@@ -12,8 +12,8 @@ import { Violation } from "../checks/history.ts";
 import type { Coverage } from "../coverage.ts";
 import type { SimDisk } from "./sim_disk.ts";
 
-/** Where the first frame of a file has its version. */
-const VERSION_AT = { wal: 26, snap: 24 } as const;
+/** Where the first frame of a snapshot has its version. */
+const VERSION_AT = 24;
 
 export class Release {
   isEarlier = false;
@@ -24,17 +24,13 @@ export class Release {
     readonly parts: { readonly coverage: Coverage; readonly onViolation: (error: unknown) => void },
   ) {}
 
-  hasNewerFiles(): boolean {
-    return this.#newerFiles("wal").length > 0;
-  }
-
   /** @returns the member as its peers reach it */
   limit(host: PeerHost): PeerHost {
-    if (!this.isEarlier) return { ...host, respond: (request) => this.#check(host, request) };
+    if (!this.isEarlier) return host;
     const isReadable = ({ entries, snapshot }: Message) =>
       versionOfEntries(entries) === 1 &&
       (snapshot === null ||
-        !this.#newerFiles("snap").some((path) => path.includes(`${snapshot.index.toString(16)}-`)));
+        !this.#newerSnapshots().some((path) => path.includes(`${snapshot.index.toString(16)}-`)));
     return {
       ...host,
       receive: (messages) => messages.every(isReadable) ? host.receive(messages) : undefined,
@@ -61,17 +57,9 @@ export class Release {
     }
   }
 
-  /** A member that reports files of version 1 must have no other. */
-  async #check(host: PeerHost, request: Uint8Array): Promise<Uint8Array | null> {
-    const hadNewer = decodeObject(request)?.ask === "storageVersion" && this.hasNewerFiles();
-    const response = await host.respond(request);
-    if (hadNewer && decodeObject(response!)?.written === 1) this.#fail("hides its newer files");
-    return response;
-  }
-
-  #newerFiles(type: keyof typeof VERSION_AT): string[] {
+  #newerSnapshots(): string[] {
     return this.disk.paths().filter((path) =>
-      path.endsWith(`.${type}`) && this.disk.byteAt(path, VERSION_AT[type]) === 2
+      path.endsWith(".snap") && this.disk.byteAt(path, VERSION_AT) === 2
     );
   }
 

@@ -1,8 +1,7 @@
 /**
- * Changes the releases of a simulated cluster's machines and its storage version, also when it is
+ * Upgrades the machines of a simulated cluster, and raises its storage version, also when it is
  * too early for that.
  */
-import type { StorageVersion } from "../../../store/mvcc/storage_version.ts";
 import { Violation } from "../checks/history.ts";
 import type { Machine } from "./machine.ts";
 import type { SimRandom } from "./random.ts";
@@ -21,28 +20,27 @@ export class Upgrader {
     this.#random = world.random("upgrader");
   }
 
-  /** Takes the next step of an upgrade, or of the way back. */
+  /** Takes the next step of an upgrade. */
   step(): void {
     const { inUse, running } = this.#world;
     if (this.#busy || running.length === 0) return;
     const through = this.#random.pick(running);
     const earlier = inUse.filter(({ release }) => release.isEarlier);
     if (earlier.length > 0 && (through.release.isEarlier || this.#random.chance(0.7))) {
-      return this.#install(earlier.filter((_, i) => i === 0 || this.#random.chance(0.6)), false);
+      return this.#install(earlier.filter((_, i) => i === 0 || this.#random.chance(0.6)));
     }
-    const version = through.opened!.member.machine.storageVersion === 1 ? 2 : 1;
     this.#busy = true;
-    this.#change(through, version).catch((error) => this.#world.fail(error))
+    this.#raise(through).catch((error) => this.#world.fail(error))
       .finally(() => this.#busy = false);
   }
 
   /** Every machine gets the current release, as one of an earlier release can't always follow. */
   close(): void {
     this.#isClosed = true;
-    this.#install(this.#world.machines.filter(({ release }) => release.isEarlier), false);
+    this.#install(this.#world.machines.filter(({ release }) => release.isEarlier));
   }
 
-  async #change(through: Machine, version: StorageVersion): Promise<void> {
+  async #raise(through: Machine): Promise<void> {
     const world = this.#world;
     const { member, versions } = through.opened!;
     const earlier = world.inUse.filter(({ id, release }) =>
@@ -50,23 +48,20 @@ export class Upgrader {
     );
     // A member that crashes meanwhile never responds.
     const late = new Promise<null>((end) => world.queue.after(2 * CHANGE_MILLIS, () => end(null)));
-    const outcome = await Promise.race([versions.change(version, CHANGE_MILLIS), late]);
-    world.trace(`upgrader: version ${version} through ${through.name}: ${outcome?.kind}`);
+    const outcome = await Promise.race([versions.raise(CHANGE_MILLIS), late]);
+    world.trace(`upgrader: raising through ${through.name}: ${outcome?.kind}`);
     if (outcome?.kind !== "changed" || this.#isClosed) return;
     const ignored = earlier.find(({ id }) => member.membership.get(id!) !== undefined);
     if (ignored !== undefined) {
-      throw new Violation(`version ${version} was confirmed without ${ignored.name}`);
+      throw new Violation(`the version was confirmed without ${ignored.name}`);
     }
-    world.coverage[version === 1 ? "versionsLowered" : "versionsRaised"]++;
-    if (version === 1) this.#install(world.inUse.filter(() => this.#random.chance(0.5)), true);
+    world.coverage.versionsRaised++;
   }
 
-  /** An earlier release does not start on newer files; its machine keeps the current one. */
-  #install(machines: readonly Machine[], isEarlier: boolean): void {
+  #install(machines: readonly Machine[]): void {
     for (const machine of machines) {
       machine.kill();
-      machine.release.isEarlier = isEarlier && !machine.release.hasNewerFiles();
-      if (machine.release.isEarlier) this.#world.coverage.downgrades++;
+      machine.release.isEarlier = false;
       machine.start();
     }
   }

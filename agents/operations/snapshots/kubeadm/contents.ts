@@ -12,7 +12,7 @@ import type { EncryptionRule } from "../../../apiserver/encryption/config.ts";
 import { openProvider } from "../../../apiserver/encryption/transformer.ts";
 import { ValueTransformers } from "../../../apiserver/encryption/value_transformers.ts";
 import { encodeKey, isEncrypted, REGISTRY_ROOT, unreadable } from "../../../apiserver/registry.ts";
-import { FENCE_KEY } from "../../../apiserver/storage_version/rewrite.ts";
+import { FENCE_KEY } from "../../../apiserver/storage_version/fence.ts";
 import { isServedKey } from "../../../apiserver/storage_version/start.ts";
 import { systemClock } from "../../../machine/clock.ts";
 import { StartupError } from "../../../machine/startup_error.ts";
