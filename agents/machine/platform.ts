@@ -19,14 +19,16 @@ export function requireLinux(feature: string): void {
 }
 
 /** The version with which Balsa is tested and released. */
-export const PINNED_DENO = "2.9.6";
+export const PINNED_DENO = "2.9.10";
+/** The last version that `npx` can start. On Linux, its tasks download the pinned one. */
+export const NPX_DENO = "2.9.6";
 /** Earlier versions can't parse `import defer`. */
 const MIN_DENO = "2.8";
 
 /** @returns null if this version of Deno can run Balsa */
 export function denoProblem(version: string): string | null {
   if (isAtLeast(version, MIN_DENO)) return null;
-  return `Deno ${version} is too old: install ${MIN_DENO} or later, or run npx -y deno@${PINNED_DENO}`;
+  return `Deno ${version} is too old: install ${MIN_DENO} or later, or run npx -y deno@${NPX_DENO}`;
 }
 
 /** Compares the numbers of versions such as `6.1.0-18-amd64`. */

@@ -45,13 +45,15 @@ export function startCommand(
 
 /**
  * PURE. Parses a task of deno.json.
- * @param task `NAME=VALUE … deno ARGUMENT …`, without quotes; paths are relative to `sources`
+ * @param task sets variables, and then runs Deno: `export NAME=VALUE … && DENO run ARGUMENT …`. The
+ * arguments have no quotes, and their paths are relative to `sources`.
  */
 export function parseTask(task: string, sources: string, args: readonly string[]): StartCommand {
   const words = task.split(" ");
-  const start = words.indexOf("deno");
-  const environment = words.slice(0, start).map((word) => word.split("=", 2));
-  const flags = words.slice(start + 1).map((word) =>
+  const start = words.indexOf("run");
+  const environment = words.slice(0, start).filter((word) => word.includes("="))
+    .map((word) => word.split("=", 2));
+  const flags = words.slice(start).map((word) =>
     word.replace(
       /^(--(?:import-map|lock)=|)(\w[\w/.]*\.\w+)$/,
       (_all, flag, path) => `${flag}${join(sources, path)}`,

@@ -3,6 +3,7 @@ import assert from "node:assert/strict";
 import { join } from "node:path";
 import { projectRoot } from "../../tests/source_tree.ts";
 import { temporaryDirectory } from "../package/files.ts";
+import { isAtLeast, PINNED_DENO } from "./platform.ts";
 import { bundledTask, parseTask, startCommand } from "./start_command.ts";
 
 const VARIABLE = "DENO_TLS_CA_STORE";
@@ -68,10 +69,25 @@ Deno.test("the installed command chooses the package of Deno for its system", as
   await Deno.remove(bin, { recursive: true });
 });
 
+Deno.test("the tasks, the package and the lock files have the pinned Deno", async () => {
+  const read = async (path: string) =>
+    JSON.parse(await Deno.readTextFile(join(projectRoot(), path)));
+  const { deno: _, ...tasks } = (await read("deno.json")).tasks;
+  for (const task of Object.values(tasks)) assert.match(`${task}`, /&& "\$\(deno task -q deno\)" /);
+  const { optionalDependencies } = await read("package.json");
+  for (const [arch, cpu] of [["x86_64", "x64"], ["aarch64", "arm64"]]) {
+    const name = `@deno/linux-${cpu}-glibc`;
+    assert.equal(optionalDependencies[name], PINNED_DENO);
+    const { npm } = await read(`agents/machine/deno/${arch}.lock`);
+    assert.deepEqual(Object.keys(npm), [`${name}@${PINNED_DENO}`]);
+  }
+  if (Deno.build.os === "linux") assert(isAtLeast(Deno.version.deno, PINNED_DENO));
+});
+
 Deno.test("everything that downloads packages trusts the CAs of the machine", async () => {
   const read = (path: string) => Deno.readTextFile(join(projectRoot(), path));
   const { tasks } = JSON.parse(await read("deno.json"));
-  const setting = new RegExp(`^(export )?${VARIABLE}=system,mozilla (&& )?deno `);
+  const setting = new RegExp(`^export ${VARIABLE}=system,mozilla && `);
   for (const [name, command] of Object.entries(tasks)) assert.match(`${command}`, setting, name);
   assert.match(
     await read("agents/package/prepare"),

@@ -6,7 +6,7 @@ import { createHash } from "node:crypto";
 import { existsSync } from "node:fs";
 import { basename, join, resolve } from "node:path";
 import { parseArgs } from "node:util";
-import { denoProblem, PINNED_DENO } from "../machine/platform.ts";
+import { denoProblem, NPX_DENO, PINNED_DENO } from "../machine/platform.ts";
 import { BUNDLE } from "../machine/start_command.ts";
 import { directoryName, hashFile } from "../operations/upgrade/release.ts";
 import { bundleCommand, LICENCES } from "./bundle_command.ts";
@@ -20,11 +20,11 @@ const USAGE =
 const DOWNLOADS = {
   amd64: [
     "@deno/linux-x64-glibc",
-    "3md4TKLCuzsLDmfOoC5KN7NAZaxSVkMgm64vg6foD00JBADCpYS2/5QqXfzgnP5ZQz3iLP9vBQJtEgc116OAoQ==",
+    "Tb1+MxuGrPT3T7E+tiG0C9W/hbgakzvbkJHI9xPEWlmafODo8S+3FSHxpAQcrXG67/MCpTpB2TR6Lye1xT9S/w==",
   ],
   arm64: [
     "@deno/linux-arm64-glibc",
-    "poqhoH9B3nYloigEMPT5t8HY+wBeiuea1An5Q7fqgJzP0SYmWsoS/oUnWO/pEiA4ofzIBy1Elt/in58xKtxEoQ==",
+    "FVksZNspfenOxc2eOI8vq/ncg3mdcrh7/0MHU/rS5dCDmesVCgQJdiRoV6dVfvLAka1Qv0RYxG8ss3bLCEX1bQ==",
   ],
   licence: [
     "deno",
@@ -57,7 +57,7 @@ export async function buildArchives(
   const tree = join(stage.path, "release");
   const listed = await git("ls-files", "-z", "--cached", "--others", "--exclude-standard");
   await fillTree(tree, listed.split("\0"), commit);
-  await download(DOWNLOADS.licence, deno, "LICENSE", join(tree, "licences/deno.txt"));
+  await download(DOWNLOADS.licence, NPX_DENO, "LICENSE", join(tree, "licences/deno.txt"));
   await Deno.mkdir(directory, { recursive: true });
   const archives: string[] = [];
   for (const architecture of architectures) {
@@ -119,7 +119,7 @@ async function download(
   const pack = ["npm", "pack", "--loglevel=error", "--prefer-offline", `${name}@${version}`];
   const tarball = join(stage.path, (await run(pack, stage.path)).trim());
   const found = createHash("sha512").update(Deno.readFileSync(tarball)).digest("base64");
-  if (version === PINNED_DENO && found !== sha512) {
+  if (version === (name === "deno" ? NPX_DENO : PINNED_DENO) && found !== sha512) {
     throw new Error(`${name}@${version} has the SHA-512 ${found}, not ${sha512}`);
   }
   await run(["tar", "--extract", `--file=${tarball}`, `package/${file}`], stage.path);

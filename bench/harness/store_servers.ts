@@ -4,6 +4,7 @@
  * afterwards.
  */
 import { join } from "node:path";
+import { parseTask } from "../../agents/machine/start_command.ts";
 import { freePort } from "../../tests/free_port.ts";
 import type { CertificateFiles } from "../../tests/system/store/certificates.ts";
 import { type DelayRelay, startDelayRelay } from "./delay_relay.ts";
@@ -29,9 +30,8 @@ export interface ServingMember {
 /** Balsa as its users start it, by the task `store`. @param denoFlags for a profile */
 export function balsaSide(denoFlags: readonly string[] = []): Side {
   const { tasks } = JSON.parse(Deno.readTextFileSync(join(ROOT, "deno.json")));
-  // The command can follow variables, such as DENO_TLS_CA_STORE=system.
-  const [, run, ...words] = String(tasks.store).split(" ").filter((word) => !/^\w+=/.test(word));
-  const flags = words.filter((word) => word !== SERVER);
+  const [, run, ...words] = parseTask(tasks.store, ROOT, []).command;
+  const flags = words.filter((word) => word !== join(ROOT, SERVER));
   const server = [join(ROOT, SERVER), "--log-level", "error"];
   return { name: "Balsa", command: [Deno.execPath(), run, ...flags, ...denoFlags, ...server] };
 }

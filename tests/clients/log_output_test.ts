@@ -3,7 +3,7 @@
  */
 import assert from "node:assert/strict";
 import { request } from "node:https";
-import { join } from "node:path";
+import { startCommand } from "../../agents/machine/start_command.ts";
 import { freePort } from "../free_port.ts";
 import { projectRoot } from "../source_tree.ts";
 import { makeDataDir } from "../system/cluster.ts";
@@ -12,13 +12,12 @@ import { systemTest } from "../system/tools.ts";
 import { until } from "../until.ts";
 
 /** Runs a task of deno.json as users do. */
-function startTask(task: "up" | "store", args: readonly string[], output: "full" | "closed") {
-  const config = JSON.parse(Deno.readTextFileSync(join(projectRoot(), "deno.json")));
-  // The task may set variables first.
-  const words = `env ${config.tasks[task].replace(/\bdeno(?= run)/, Deno.execPath())} "$@"`;
-  const script = output === "full" ? `exec ${words} >/dev/full 2>&1` : `exec ${words}`;
+function startTask(task: "balsa" | "store", args: readonly string[], output: "full" | "closed") {
+  const { command, environment: env } = startCommand(args, task);
+  const script = output === "full" ? 'exec "$@" >/dev/full 2>&1' : 'exec "$@"';
   const child = new Deno.Command("sh", {
-    args: ["-c", script, "sh", ...args],
+    args: ["-c", script, "sh", ...command],
+    env,
     cwd: projectRoot(),
     stdin: "null",
     stdout: "piped",
@@ -61,7 +60,7 @@ for (const output of ["full", "closed"] as const) {
     const dataDir = await makeDataDir();
     const port = freePort();
     const flags = ["--data-dir", dataDir, "--port", String(port), "--cri", "none"];
-    const child = startTask("up", flags, output);
+    const child = startTask("balsa", ["up", ...flags], output);
     try {
       await untilServed(child, () => getHttps(port, "/readyz"));
       // A certificate of an unknown CA is a line of the log.

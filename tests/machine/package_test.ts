@@ -4,6 +4,7 @@
  */
 import assert from "node:assert/strict";
 import { basename, dirname, join } from "node:path";
+import { PINNED_DENO } from "../../agents/machine/platform.ts";
 import { BALSA_VERSION } from "../../agents/machine/version.ts";
 import { filesIn } from "../../agents/package/files.ts";
 import { hashFile, type Manifest } from "../../agents/operations/upgrade/release.ts";
@@ -89,6 +90,7 @@ systemTest(
       await run([npm, ...INSTALL, prefix, tarball], directory);
       const version = await run([join(prefix, "bin/balsa"), "version"], directory);
       assert(version.startsWith(`balsa ${BALSA_VERSION} (Kubernetes `), version);
+      assert(version.endsWith(`\nDeno ${PINNED_DENO}\n`), version);
 
       const modules = join(prefix, "lib/node_modules");
       await Deno.stat(join(modules, "@balsa/balsa/dist/types/scheduler/mod.d.ts"));
@@ -145,9 +147,9 @@ systemTest(
 );
 
 systemTest("the README's first command works without a network", ["root", "npm"], async () => {
-  const words = ["npx", "-y", "deno@2.9.6", "--version"];
-  // The first start fills the cache of npx.
+  const words = ["npx", "-y", "deno@2.9.6", "task", "--quiet", "balsa", "version"];
+  // The first start fills the caches of npx and Deno.
   await run(words, projectRoot());
-  const offline = ["timeout", "60", "unshare", "--net", ...words];
-  assert.match(await run(offline, projectRoot()), /^deno 2\.9\.6 /);
+  const offline = await run(["timeout", "60", "unshare", "--net", ...words], projectRoot());
+  assert(offline.endsWith(`\nDeno ${PINNED_DENO}\n`), offline);
 });

@@ -60,7 +60,7 @@ export async function packCommand(experiment: Experiment, options: PackOptions):
   );
   await write("README.md", readmeOf(manifest, !inputsOnly));
   const needsPython = [...copies.keys()].some((path) => extname(path).toLowerCase() === ".py");
-  await write("Containerfile", containerfileOf(manifest.program.deno, needsPython));
+  await write("Containerfile", containerfileOf(needsPython));
   if (needsPython) {
     console.error(
       "note: the pack needs python3; its Containerfile installs only Python's standard library, " +

@@ -1,4 +1,5 @@
 /** PURE. The files of a pack that explain and start it. */
+import { NPX_DENO } from "../../machine/platform.ts";
 import { formatProgram } from "../simulation/report/provenance_html.ts";
 import { indexesOf, type Manifest } from "./parts.ts";
 
@@ -61,9 +62,11 @@ export function startScriptOf(denoVersion: string): string {
   return `#!/bin/sh
 # Starts the copy of Balsa in this directory.
 source=$(dirname "$0")/source
-deno="npx -y deno@${denoVersion}"
-if [ "$(deno -v 2>/dev/null)" = "deno ${denoVersion}" ]; then deno=deno; fi
-exec $deno run --quiet --no-config --import-map="$source/deno.json" \\
+deno=deno
+if [ "$(deno -v 2>/dev/null)" != "deno ${denoVersion}" ]; then
+  deno=$(npx -y deno@${NPX_DENO} task --quiet --config "$source/deno.json" deno) || exit
+fi
+exec "$deno" run --quiet --no-config --import-map="$source/deno.json" \\
   --lock="$source/agents/deno.lock" --frozen --unstable-lazy-dynamic-imports \\
   --allow-all "$source/agents/main.ts" "$@"
 `;
@@ -75,12 +78,13 @@ RUN apt-get update && apt-get install --yes --no-install-recommends python3
 `;
 
 /** The base image is Debian with Deno; it sets DENO_DIR, and builds run as root. */
-export function containerfileOf(denoVersion: string, needsPython: boolean): string {
-  return `FROM docker.io/denoland/deno:${denoVersion}
+export function containerfileOf(needsPython: boolean): string {
+  return `FROM docker.io/denoland/deno:${NPX_DENO}
 ${needsPython ? INSTALL_PYTHON : ""}COPY . ${IMAGE_DIRECTORY}
 # One import downloads all packages of the lock file, so that pods need no network.
 RUN cd ${IMAGE_DIRECTORY}/source \\
-  && deno eval --quiet --no-config --import-map=deno.json --lock=agents/deno.lock --frozen \\
+  && ln -s "$(deno task --quiet deno)" /usr/local/bin/deno \\
+  && /usr/local/bin/deno eval --quiet --no-config --import-map=deno.json --lock=agents/deno.lock --frozen \\
     'import "yaml"' \\
   && chmod -R a+rX ${IMAGE_DIRECTORY} "$DENO_DIR"
 `;
