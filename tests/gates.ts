@@ -15,7 +15,7 @@ export const BUDGET_MINUTES = { ci: 20, release: 75 } as const;
 
 /**
  * Prefixes of paths below `tests/`. Tests of data safety, of security advisories, and of released
- * APIs and data belong in CI.
+ * data belong in CI.
  */
 export const IN_RELEASE: readonly string[] = [
   // The manual's procedures, and other programs on the same machine.

@@ -133,8 +133,7 @@ async function runPaths(paths: readonly string[]): Promise<number> {
 
 function readArguments(): { readonly words: string[]; readonly flags: Flags } {
   const flag = { type: "boolean" } as const;
-  // `--no-install` has no effect: tests install nothing.
-  const switches = { "help": flag, "failures": flag, "no-install": flag, "ci": flag };
+  const switches = { "help": flag, "failures": flag, "ci": flag };
   const options = { ...switches, "save-durations": flag, "minutes": { type: "string" } } as const;
   try {
     const { values, positionals } = parseArgs({ args: Deno.args, options, allowPositionals: true });

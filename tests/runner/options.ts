@@ -4,9 +4,9 @@ import { tmpdir } from "node:os";
 import { RUNTIME_KINDS, RUNTIME_VARIABLE, selectedRuntime } from "../system/runtime/selection.ts";
 import { includesTier, type Tier } from "../tiers.ts";
 import { describeMissing, missingTools, toolPath } from "../tools/table.ts";
-import { hasEarlierReleases } from "./earlier_releases.ts";
 import type { Job, JobOptions } from "./jobs.ts";
 import { checksLeaks } from "./leaks.ts";
+import { hasPreviousRelease } from "./previous_release.ts";
 import { describeShortDisk } from "./short_disk.ts";
 
 const IPVS_DRILL = "tests/soak/machine/network_drill/ipvs_alone_test.ts";
@@ -26,8 +26,8 @@ export function findObstacles(tier: Tier): readonly string[] {
     ...includesTier(tier, "node") && Deno.uid() !== 0 ? ["it has to run as root"] : [],
     ...shortDisk === null ? [] : [shortDisk],
     ...missing.length > 0 ? [describeMissing(missing)] : [],
-    ...includesTier(tier, "clients") && !hasEarlierReleases()
-      ? ["it builds earlier releases: use a git clone with the whole history"]
+    ...includesTier(tier, "clients") && !hasPreviousRelease()
+      ? ["it runs the previous release: use a git clone that has its commit"]
       : [],
   ].map((reason) => `can't run the tier ${tier}: ${reason}`);
 }

@@ -6,7 +6,7 @@ import { needsOnlyDeno, type Tier, TIERS } from "../tiers.ts";
 import { type Load, runAdmitted } from "./admission.ts";
 import { LOCKED } from "./deno_process.ts";
 import { readDurations, UNKNOWN } from "./durations.ts";
-import { earlierPackages } from "./earlier_releases.ts";
+import { previousPackages } from "./previous_release.ts";
 import type { Job } from "./jobs.ts";
 import type { Report } from "./report.ts";
 
@@ -31,7 +31,7 @@ export async function downloadPackages(
 ): Promise<boolean> {
   // Programs that tests start in a network namespace can't download them, nor Deno's bundler. Tasks
   // without a lock file, such as `bench`, also need the registry's lists of versions there.
-  const versions = () => ["cache", ...Object.values(config.scopes["./"]), ...earlierPackages()];
+  const versions = () => ["cache", ...Object.values(config.scopes["./"]), ...previousPackages()];
   return await report.step("packages", ["install", ...LOCKED]) &&
     (tiers.every(needsOnlyDeno) || await report.step("package versions", versions())) &&
     await report.step("bundler", ["bundle", "--no-config", "tests/tiers.ts"]);

@@ -1,17 +1,12 @@
-/**
- * Programs of earlier releases. They were built in a clone of their commit with `deno bundle
- * --minify --platform deno`: testdata/balsa_COMMIT.js.br from agents/main.ts, and
- * testdata/store_server_COMMIT.js.gz from store/server.ts.
- */
-import { Buffer } from "node:buffer";
+/** The data that each release has stored, and the program of the previous one. */
 import { join } from "node:path";
-import { brotliDecompressSync } from "node:zlib";
 import { parseTask } from "../../agents/machine/start_command.ts";
+import { PREVIOUS_VERSION } from "../../agents/operations/upgrade/release.ts";
 import { run } from "../../agents/package/files.ts";
 import { projectRoot } from "../source_tree.ts";
 import type { StartWay } from "./cluster.ts";
 
-/** They name the files in testdata/, and the sources of the releases that have no program there. */
+/** They name the files in testdata/. */
 export const COMMITS = {
   "0.1.0": "9669e59",
   "0.2.0": "381aeae3",
@@ -21,37 +16,33 @@ export const COMMITS = {
   "1.1.0": "c285d469",
   "1.2.0": "e91179c4",
   "1.3.0": "46475066",
+  "1.4.0": "044f33ae",
 } as const;
 
-/** CI tests the upgrade from it. */
-export const PREVIOUS_RELEASE = Object.keys(COMMITS).at(-1) as keyof typeof COMMITS;
+export type Release = keyof typeof COMMITS;
 
-export type Release = "0.1.0" | "0.2.0";
+export const RELEASES = Object.keys(COMMITS) as readonly Release[];
+export const PREVIOUS_COMMIT: string = COMMITS[PREVIOUS_VERSION];
 
-/** Unpacks a whole release. @returns how its `balsa` commands start */
-export async function startWayOf(release: Release, directory: string): Promise<StartWay> {
-  const path = join(projectRoot(), `tests/testdata/balsa_${COMMITS[release]}.js.br`);
-  const packed = await Deno.readFile(path);
-  const program = join(directory, `balsa_${release}.js`);
-  await Deno.writeFile(program, brotliDecompressSync(Buffer.from(packed)));
-  return { command: [Deno.execPath(), "run", "-A", "--no-config", "--unstable-net", program] };
+/** Unpacks testdata/NAME.tar.gz. */
+export async function unpackData(name: string, directory: string): Promise<void> {
+  await Deno.mkdir(directory, { recursive: true, mode: 0o700 });
+  await run(["tar", "-xzf", join(projectRoot(), `tests/testdata/${name}.tar.gz`)], directory);
 }
 
-/** Unpacks the store of a release. @returns the path of its program */
-export async function storeProgramOf(release: Release, directory: string): Promise<string> {
-  const path = join(directory, `store_${release}.js`);
-  const packed = join(projectRoot(), `tests/testdata/store_server_${COMMITS[release]}.js.gz`);
-  const { readable } = await Deno.open(packed);
-  await Deno.writeFile(path, readable.pipeThrough(new DecompressionStream("gzip")));
-  return path;
+export interface PreviousRelease extends StartWay {
+  /** The path of its `store/server.ts`. */
+  readonly store: string;
 }
 
-/** Writes the sources of a commit to the directory. */
-export async function unpackCommit(commit: string, directory: string): Promise<StartWay> {
-  const [tarball, sources] = [join(directory, `${commit}.tar`), join(directory, commit)];
-  await run(["git", "archive", `--prefix=${commit}/`, "-o", tarball, commit], projectRoot());
+/** Writes the sources of the previous release below the directory. */
+export async function unpackPrevious(directory: string): Promise<PreviousRelease> {
+  const [tarball, sources] = [join(directory, "previous.tar"), join(directory, "previous")];
+  const paths = ["deno.json", "package.json", "agents", "scheduler", "store"];
+  const archive = ["git", "archive", "--prefix=previous/", "-o", tarball, PREVIOUS_COMMIT];
+  await run([...archive, ...paths], projectRoot());
   await run(["tar", "-xf", tarball], directory);
   const { tasks } = JSON.parse(await Deno.readTextFile(join(sources, "deno.json")));
   const { command, environment } = parseTask(tasks.balsa, sources, []);
-  return { command, env: environment };
+  return { command, env: environment, store: join(sources, "store/server.ts") };
 }

@@ -19,11 +19,9 @@ import {
 } from "../../../agents/apiserver/history/format.ts";
 import { applyCheckedDelta, resultLengthOf } from "../../../store/mod.ts";
 import { freePort } from "../../free_port.ts";
-import { isSoak } from "../../scale.ts";
-import { projectRoot } from "../../source_tree.ts";
-import { balsa, clientOf, HOLLOW, run, startCluster } from "../../system/cluster.ts";
+import { balsa, clientOf, HOLLOW, startCluster } from "../../system/cluster.ts";
 import { balsaOk } from "../../system/experiments/small_experiment.ts";
-import { COMMITS } from "../../system/releases.ts";
+import { COMMITS, RELEASES, unpackData } from "../../system/releases.ts";
 import { withDirectory } from "../../system/store/member_process.ts";
 import { checkStop, systemTest } from "../../system/tools.ts";
 
@@ -135,21 +133,17 @@ function deltasAreRead(at: At): void {
   ]);
 }
 
-/** 1.1.0 has the formats of 1.0.0, and 1.2.0 those of 1.3.0. */
-const IN_SOAK = isSoak ? ["1.1.0"] as const : [];
-
-for (const release of ["0.2.0", "0.3.0", "0.4.0", "1.0.0", ...IN_SOAK, "1.3.0"] as const) {
+for (const release of RELEASES.slice(1)) {
   systemTest(
     `the files of ${release} are still read`,
     [],
     (test) =>
       withDirectory(async (directory) => {
-        const archive = join(projectRoot(), `tests/testdata/files_${COMMITS[release]}.tar.gz`);
-        assert.equal((await run("tar", ["-xzf", archive, "-C", directory])).code, 0);
+        await unpackData(`files_${COMMITS[release]}`, directory);
         const at: At = (name) => join(directory, name);
         await test.step("results to resume", () => simulationsResume(at, release));
         await test.step("a recording and a trace", () =>
-          recordingsReplay(at, release === "0.4.0" || release === "1.3.0" ? 11 : 7));
+          recordingsReplay(at, release === "0.4.0" || release >= "1.2.0" ? 11 : 7));
         await test.step("a snapshot", () =>
           snapshotRestores(at, release === "0.2.0" ? [] : [{ all: {} }]));
         await test.step("a unit and its configuration", () => installationIsKnown(at));

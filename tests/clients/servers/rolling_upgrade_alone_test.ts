@@ -1,12 +1,12 @@
 /**
- * Tests of upgrading three servers of an earlier release one by one, as
+ * Tests of upgrading three servers of the previous release one by one, as
  * agents/docs/clusters/upgrades.md describes it, while clients behind a load balancer write: no
  * write fails, and none waits longer than two seconds.
  */
 import assert from "node:assert/strict";
 import { join } from "node:path";
 import { BALSA } from "../../system/cluster.ts";
-import { startWayOf } from "../../system/releases.ts";
+import { unpackPrevious } from "../../system/releases.ts";
 import { Etcdctl, withDirectory } from "../../system/store/member_process.ts";
 import { systemTest } from "../../system/tools.ts";
 import { ServerGroup, type TestServer } from "../../system/servers/group.ts";
@@ -15,13 +15,13 @@ import { assertHolds } from "../../system/servers/writer.ts";
 import { REST_MILLIS, upgradeUnderWrites } from "./upgrade_under_writes.ts";
 
 systemTest(
-  "three servers of 0.2.0 are upgraded one by one, each while it is the leader",
+  "three servers of the previous release are upgraded one by one, each while it is the leader",
   ["etcdctl-3.5"],
   () =>
     withDirectory(async (directory) => {
       const group = await ServerGroup.create();
       try {
-        group.way = await startWayOf("0.2.0", directory);
+        group.way = await unpackPrevious(directory);
         const one = await group.start("one");
         const servers = [one, await group.join("two", one), await group.join("three", one)];
         group.way = BALSA;

@@ -1,19 +1,21 @@
 /**
- * Tests of the storage version with three servers of 0.4.0, as agents/docs/clusters/upgrades.md
- * describes it. Clients write all the time, and a server is killed at each step.
+ * Tests with the data of several servers. Each testdata/servers_COMMIT.tar.gz has those of that
+ * release, with the Secret `a`. Each server of 1.0.0 has saved a snapshot with its own passphrase.
  */
 import assert from "node:assert/strict";
-import { join } from "node:path";
+import { basename, join } from "node:path";
+import type { KubeObject } from "../../../agents/api/meta.ts";
+import { leases, secrets } from "../../../agents/api/resources.ts";
 import { hasMagic } from "../../../agents/api/schema/protobuf.ts";
 import { readRegistry } from "../../../agents/apiserver/cache/read_registry.ts";
 import { decodeKey } from "../../../agents/apiserver/registry.ts";
 import { identifyCluster } from "../../../agents/operations/snapshots/identify_cluster.ts";
 import { isSoak } from "../../scale.ts";
-import { BALSA, balsa, type StartWay } from "../../system/cluster.ts";
+import { BALSA, balsa, clientOf } from "../../system/cluster.ts";
 import { ServerGroup, type TestServer } from "../../system/servers/group.ts";
 import { assertHolds, Writer } from "../../system/servers/writer.ts";
 import { connect, withDirectory } from "../../system/store/member_process.ts";
-import { COMMITS, unpackCommit } from "../../system/releases.ts";
+import { COMMITS } from "../../system/releases.ts";
 import { systemTest } from "../../system/tools.ts";
 import { TIMEOUT, untilPasses } from "../../until.ts";
 import { withStore } from "../../../agents/operations/snapshots/store_access.ts";
@@ -39,10 +41,9 @@ class Cluster {
     return (await Promise.all(this.#writers.map((writer) => writer.stop()))).flat();
   }
 
-  /** Kills a server, unless it has exited, and starts it with a release. */
-  async restart(index: number, way: StartWay): Promise<void> {
+  /** Kills a server, unless it has exited, and starts it. */
+  async restart(index: number): Promise<void> {
     await this.servers[index].kill();
-    this.group.way = way;
     this.servers[index] = await this.group.start(this.servers[index].name);
     await this.write();
   }
@@ -70,12 +71,12 @@ class Cluster {
   }
 
   /** Kills the command and a server when the command prints a step, and restarts the server. */
-  async interrupt(wanted: string, step: RegExp, index: number): Promise<void> {
+  async interrupt(step: RegExp, index: number): Promise<void> {
     const [program, ...start] = BALSA.command;
     const args = [
       ...start,
       "storage-version",
-      wanted,
+      "2",
       TIMEOUT,
       "--data-dir",
       this.servers[0].dataDir,
@@ -90,7 +91,7 @@ class Cluster {
     } catch {
       // It has completed the change.
     }
-    await Promise.all([this.restart(index, BALSA), child.status]);
+    await Promise.all([this.restart(index), child.status]);
     assert.match(printed, step);
   }
 
@@ -116,86 +117,101 @@ class Cluster {
   }
 }
 
-/** An earlier release exits, and only Leases and the writers' objects change meanwhile. */
-async function assertRejected(cluster: Cluster, earlier: StartWay): Promise<void> {
-  const versions = async () =>
-    (await cluster.stored()).filter(({ key }) => SET_AT_START.test(key))
-      .map(({ key, modRevision }) => `${key} ${modRevision}`);
-  const before = await versions();
-  await assert.rejects(cluster.restart(2, earlier), /exited with 1:.*format version 2 is not 1/s);
-  assert.deepEqual(await versions(), before);
-  await cluster.restart(2, BALSA);
+function createGroup(): Promise<ServerGroup> {
+  return ServerGroup.create("--bind-address", "127.0.0.1", "--snapshot-schedule", "none");
 }
-
-/** The kinds that a server creates or reconciles when it starts. */
-const SET_AT_START =
-  /^\/registry\/(namespaces|(cluster)?role(binding)?s|priority\w+|flowschemas|servicecidrs|apireg.*)\//;
 
 systemTest(
-  "three servers of 0.4.0 are upgraded, taken back, upgraded, confirmed and downgraded",
+  "three servers of 0.4.0 get the newest storage version, while clients write",
   [],
-  (test) =>
-    withDirectory(async (directory) => {
-      const group = await ServerGroup.create();
-      const earlier = group.way = await unpackCommit(COMMITS["0.4.0"], directory);
-      const step = (name: string, work: () => Promise<void>) => requiredStep(test, name, work);
-      let cluster: Cluster | undefined;
-      try {
-        const one = await group.start("one");
-        const servers = [one, await group.join("two", one), await group.join("three", one)];
-        await runSteps(cluster = new Cluster(group, servers), earlier, step);
-        const written = await cluster.stopWriting();
-        for (const server of servers) await assertHolds(server, written);
-      } finally {
-        await cluster?.stopWriting();
-        await group.close();
-      }
-    }),
+  async (test) => {
+    await using stack = new AsyncDisposableStack();
+    const group = stack.adopt(await createGroup(), (one) => one.close());
+    const servers = await group.startStored(`servers_${COMMITS["0.4.0"]}`, ["one", "two", "three"]);
+    const cluster = stack.adopt(
+      new Cluster(group, servers),
+      async (one) => void await one.stopWriting(),
+    );
+    const step = (name: string, work: () => Promise<void>) => requiredStep(test, name, work);
+    // The data has the Leases of the machine that wrote it.
+    const client = stack.adopt(await clientOf(servers[0]), (one) => one.close());
+    const labelSelector = "kubernetes.io/hostname=machine";
+    for (const { metadata } of (await client.list(leases, { labelSelector })).items) {
+      await client.delete(leases, { namespace: "kube-system", name: metadata.name! });
+    }
+    await step("the version stays 1 while a server is stopped", async () => {
+      await group.stop(servers[2]);
+      await cluster.assertStays();
+      await cluster.restart(2);
+      assert.deepEqual(await cluster.protobufKeys(), []);
+    });
+    await step("the version stays 1 while balsa upgrade --undo is possible", async () => {
+      const state = join(servers[0].dataDir, "upgrade.json");
+      await Deno.writeTextFile(state, JSON.stringify({ previous: { release: "old" } }));
+      assert.match((await cluster.command("storage-version", "2")).stderr, /is not confirmed/);
+      await Deno.remove(state);
+    });
+    await step("the confirmation raises the version, also after interruptions", async () => {
+      const id = await cluster.id();
+      await cluster.interrupt(/checking/, 1);
+      await cluster.interrupt(/start to write|already has/, 0);
+      await cluster.complete("upgrade", "--confirm");
+      await cluster.write();
+      const keys = (await cluster.protobufKeys()).join("\n");
+      for (const { name } of servers) assert.match(keys, RegExp(`/default/${name}-`));
+      assert.match((await cluster.command("status")).stdout, /^storage +version 2$/m);
+      assert.equal(await cluster.id(), id);
+    });
+    const written = await cluster.stopWriting();
+    for (const server of servers) await assertHolds(server, written);
+    assert.deepEqual(await addSecret(servers[2], "b"), ["a", "b"]);
+  },
 );
 
-async function runSteps(
-  cluster: Cluster,
-  earlier: StartWay,
-  step: (name: string, work: () => Promise<void>) => Promise<void>,
-): Promise<void> {
-  await step("the version stays 1 while a server runs 0.4.0, or is stopped", async () => {
-    for (const index of [0, 1]) await cluster.restart(index, BALSA);
-    await cluster.assertStays();
-    await cluster.restart(2, BALSA);
-    await cluster.group.stop(cluster.servers[2]);
-    await cluster.assertStays();
-    assert.deepEqual(await cluster.protobufKeys(), []);
-  });
-  await step("the upgrade is taken back, and repeated", async () => {
-    for (const index of [2, 1, 0]) await cluster.restart(index, earlier);
-    for (const index of [0, 1, 2]) await cluster.restart(index, BALSA);
-    assert.deepEqual(await cluster.protobufKeys(), []);
-  });
-  await step("the version stays 1 while balsa upgrade --undo is possible", async () => {
-    const state = join(cluster.servers[0].dataDir, "upgrade.json");
-    await Deno.writeTextFile(state, JSON.stringify({ previous: { release: "0.4.0" } }));
-    assert.match((await cluster.command("storage-version", "2")).stderr, /is not confirmed/);
-    await Deno.remove(state);
-  });
-  await step("the confirmation raises the version, also after interruptions", async () => {
-    const id = await cluster.id();
-    await cluster.interrupt("2", /checking/, 1);
-    // The interrupted command can have reached any step.
-    await cluster.complete("storage-version", "1");
-    await cluster.interrupt("2", /start to write/, 0);
-    await cluster.complete("upgrade", "--confirm");
-    await cluster.write();
-    const keys = (await cluster.protobufKeys()).join("\n");
-    for (const { name } of cluster.servers) assert.match(keys, RegExp(`/default/${name}-`));
-    assert.match((await cluster.command("status")).stdout, /^storage +version 2$/m);
-    assert.equal(await cluster.id(), id);
-  });
-  await step("0.4.0 exits on version 2", () => assertRejected(cluster, earlier));
-  await step("the way back rewrites all objects, also after an interruption", async () => {
-    await cluster.interrupt("1", /rewrite all objects/, 1);
-    await cluster.complete("storage-version", "1");
-    await cluster.write();
-    assert.deepEqual(await cluster.protobufKeys(), []);
-    await cluster.restart(2, earlier);
-  });
+/** Adds a Secret that contains its name. @returns the contents of all */
+async function addSecret(server: TestServer, name: string): Promise<readonly string[]> {
+  const [client, namespace] = [await clientOf(server), "default"];
+  try {
+    await client.create(
+      secrets,
+      { metadata: { name, namespace }, stringData: { name } } as KubeObject,
+    );
+    const { items } = await client.list<KubeObject>(secrets, { namespace });
+    return items.map(({ data }) => atob(data.name));
+  } finally {
+    client.close();
+  }
 }
+
+systemTest("the passphrases of two servers of 1.0.0 stay valid", [], async () => {
+  await using stack = new AsyncDisposableStack();
+  const group = stack.adopt(await createGroup(), (one) => one.close());
+  const [one, two] = await group.startStored(`servers_${COMMITS["1.0.0"]}`, ["one", "two"]);
+  const directory = group.dataDir("snapshots");
+  const place = ["--snapshot-dir", directory];
+  const ofTwo = join(
+    directory,
+    Deno.readDirSync(directory).find(({ name }) => /^two-/.test(name))!.name,
+  );
+  const restore = (file: string, { dataDir }: TestServer) =>
+    group.run(
+      { dataDir: group.dataDir(crypto.randomUUID()) },
+      ...["snapshot", "restore", file],
+      ...["--snapshot-passphrase-file", join(dataDir, "snapshot-passphrase")],
+    );
+  await group.run(one, "secrets-encrypt", "enable");
+  assert.deepEqual(await addSecret(two, "b"), ["a", "b"]);
+  const [, upgraded] = /^saved (\S+)/.exec(await group.run(two, "snapshot", "save", ...place))!;
+  await Promise.all([restore(upgraded, one), restore(upgraded, two), restore(ofTwo, two)]);
+  // On a busy machine, a server can miss the command's limit for a connection.
+  await untilPasses(async () => {
+    const { stdout, stderr } = await balsa("status", "--once", "-d", one.dataDir, ...place);
+    const locked = stdout.match(/\S+(?= does not open with this server's)/g);
+    assert.deepEqual(locked, [basename(ofTwo)], stdout + stderr);
+  });
+  // The slower one has no quorum for its last writes, and can exit at its time limit.
+  await Promise.all([one, two].map((server) => server.stop()));
+  // The revisions after a reset need more than 32 bits.
+  await group.run(two, "member", "reset");
+  assert.deepEqual(await addSecret(await group.start("two"), "c"), ["a", "b", "c"]);
+});

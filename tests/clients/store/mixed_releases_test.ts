@@ -1,19 +1,11 @@
-/** Tests of members of an earlier release and of this one in one cluster, with either as the leader. */
+/** Tests of members of the previous release and of this one in one cluster, with either as the leader. */
 import assert from "node:assert/strict";
-import { join } from "node:path";
-import { run } from "../../../agents/package/files.ts";
-import { projectRoot } from "../../source_tree.ts";
+import { unpackPrevious } from "../../system/releases.ts";
 import { Group, Load } from "../../system/store/group.ts";
 import { MemberProcess, pause, withDirectory } from "../../system/store/member_process.ts";
 import { systemTest } from "../../system/tools.ts";
 import { untilPasses } from "../../until.ts";
 
-const COMMITS = {
-  /** The last release that has no pings, and whose requests don't confirm their leader. */
-  "1.1.0": "c285d469",
-  /** The last one that requests votes and applies membership changes before its sync. */
-  "1.2.0": "e91179c4",
-};
 const LEASE = 7n;
 /** Longer than a connection can stay without a response. */
 const SILENCE_MILLIS = 6_000;
@@ -37,48 +29,43 @@ async function checkEveryMember(group: Group): Promise<void> {
   for (const store of stores) await store.close();
 }
 
-for (const [release, commit] of Object.entries(COMMITS)) {
-  systemTest(
-    `an upgrade from ${release} and its undo lose no write, and mixed members serve reads and renewals`,
-    ["etcdctl-3.5"],
-    () =>
-      withDirectory(async (directory) => {
-        const tarball = join(directory, "store.tar");
-        await run(["git", "archive", "-o", tarball, commit, "store"], projectRoot());
-        await run(["tar", "-xf", tarball], directory);
-        const earlier = join(directory, "store/server.ts");
-        const group = await Group.start({ directory, program: earlier });
-        const replace = async (index: number, program?: string) => {
-          assert.equal(await group.members[index].stop(), 0);
-          const options = { ...group.memberOptions[index], program };
-          group.members[index] = await new MemberProcess(options).healthy();
-          await load.more(20);
-          await checkEveryMember(group);
-        };
-        const load = new Load(group);
-        try {
-          const store = await group.connect(group.urls[0]);
-          await untilPasses(async () => {
-            const { kind } = await store.leaseGrant({ id: LEASE, ttlSeconds: 300 });
-            assert(kind === "lease" || kind === "leaseExists", kind);
-          });
-          await store.close();
-          const first = await group.leader();
-          const [second, third] = [(first + 1) % 3, (first + 2) % 3];
-          await replace(second);
-          await pause(SILENCE_MILLIS);
-          assert.doesNotMatch(group.members[second].log, /does not respond/);
-          await replace(third);
-          // One of the two upgraded members is elected, and gets a follower of the earlier release.
-          await replace(first, earlier);
-          const leader = await group.leader();
-          assert.notEqual(leader, first);
-          await replace(leader === second ? third : second, earlier);
-          await replace(leader, earlier);
-          assert(await load.finish() > 100);
-        } finally {
-          await group.stop();
-        }
-      }),
-  );
-}
+systemTest(
+  "an upgrade and its undo lose no write, and mixed members serve reads and renewals",
+  ["etcdctl-3.5"],
+  () =>
+    withDirectory(async (directory) => {
+      const { store: earlier } = await unpackPrevious(directory);
+      const group = await Group.start({ directory, program: earlier });
+      const replace = async (index: number, program?: string) => {
+        assert.equal(await group.members[index].stop(), 0);
+        const options = { ...group.memberOptions[index], program };
+        group.members[index] = await new MemberProcess(options).healthy();
+        await load.more(20);
+        await checkEveryMember(group);
+      };
+      const load = new Load(group);
+      try {
+        const store = await group.connect(group.urls[0]);
+        await untilPasses(async () => {
+          const { kind } = await store.leaseGrant({ id: LEASE, ttlSeconds: 300 });
+          assert(kind === "lease" || kind === "leaseExists", kind);
+        });
+        await store.close();
+        const first = await group.leader();
+        const [second, third] = [(first + 1) % 3, (first + 2) % 3];
+        await replace(second);
+        await pause(SILENCE_MILLIS);
+        assert.doesNotMatch(group.members[second].log, /does not respond/);
+        await replace(third);
+        // One of the two upgraded members is elected, and gets a follower of the earlier release.
+        await replace(first, earlier);
+        const leader = await group.leader();
+        assert.notEqual(leader, first);
+        await replace(leader === second ? third : second, earlier);
+        await replace(leader, earlier);
+        assert(await load.finish() > 100);
+      } finally {
+        await group.stop();
+      }
+    }),
+);

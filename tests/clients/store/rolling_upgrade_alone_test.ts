@@ -1,5 +1,5 @@
 /**
- * Tests of replacing three members of an earlier release one by one under constant writes: no write
+ * Tests of replacing three members of the previous release one by one under constant writes: no write
  * fails, and none waits longer than two seconds.
  */
 import assert from "node:assert/strict";
@@ -7,15 +7,13 @@ import { denoDeps } from "../../../store/mod.ts";
 import { ProtoWriter } from "../../../store/base/protobuf.ts";
 import { encodePut } from "../../../store/mvcc/request_codec.ts";
 import { GrpcChannel } from "../../../store/base/grpc/client.ts";
-import { type Release, storeProgramOf } from "../../system/releases.ts";
+import { unpackPrevious } from "../../system/releases.ts";
 import { RunDelay } from "../run_delay.ts";
 import { systemTest } from "../../system/tools.ts";
 import { Group } from "../../system/store/group.ts";
 import { connect, MemberProcess, pause, withDirectory } from "../../system/store/member_process.ts";
 import { isSoak } from "../../scale.ts";
 
-/** `servers/rolling_upgrade_alone_test.ts` upgrades members of 0.2.0 too. */
-const RELEASES: readonly Release[] = isSoak ? ["0.1.0", "0.2.0"] : ["0.1.0"];
 const LONGEST_MILLIS = 2_000;
 const TIMEOUT_MILLIS = 10_000;
 const PAUSE_MILLIS = 5;
@@ -93,44 +91,42 @@ async function checkAllThere(url: string, writes: readonly Write[]): Promise<voi
   await store.close();
 }
 
-for (const release of RELEASES) {
-  systemTest(
-    `a rolling upgrade from ${release} delays no write for long`,
-    ["etcdctl-3.5"],
-    () =>
-      withDirectory(async (directory) => {
-        const program = await storeProgramOf(release, directory);
-        const group = await Group.start({ directory, program });
-        try {
-          await Promise.all(group.members.map((member) => member.healthy()));
-          const delay = new RunDelay(() => [Deno.pid, ...group.members.map(({ pid }) => pid)]);
-          const writers = group.urls.map((url) => new Writer(url));
-          for (const writer of writers) writer.start();
-          // The leader is replaced last, so that the new members lose one of the earlier release.
-          const leader = await group.leader();
-          for (
-            const index of [0, 1, 2].sort((a, b) => Number(a === leader) - Number(b === leader))
-          ) {
-            await pause(REST_MILLIS);
-            await writers[index].stop();
-            assert.equal(await group.members[index].stop(), 0);
-            const { program: _, ...options } = group.memberOptions[index];
-            group.members[index] = await new MemberProcess(options).healthy();
-            writers[index].start();
-          }
+systemTest(
+  "a rolling upgrade delays no write for long",
+  ["etcdctl-3.5"],
+  () =>
+    withDirectory(async (directory) => {
+      const { store: program } = await unpackPrevious(directory);
+      const group = await Group.start({ directory, program });
+      try {
+        await Promise.all(group.members.map((member) => member.healthy()));
+        const delay = new RunDelay(() => [Deno.pid, ...group.members.map(({ pid }) => pid)]);
+        const writers = group.urls.map((url) => new Writer(url));
+        for (const writer of writers) writer.start();
+        // The leader is replaced last, so that the new members lose one of the earlier release.
+        const leader = await group.leader();
+        for (
+          const index of [0, 1, 2].sort((a, b) => Number(a === leader) - Number(b === leader))
+        ) {
           await pause(REST_MILLIS);
-          for (const writer of writers) await writer.stop();
-          delay.stop();
-          const writes = writers.flatMap((writer) => writer.writes);
-          const bad = writes.filter((write) =>
-            write.answer !== "ok" || delay.waited(write) > LONGEST_MILLIS
-          );
-          assert.deepEqual(bad, []);
-          assert(writes.length > 100, `${writes.length} writes`);
-          await checkAllThere(group.urls[0], writes);
-        } finally {
-          await group.stop();
+          await writers[index].stop();
+          assert.equal(await group.members[index].stop(), 0);
+          const { program: _, ...options } = group.memberOptions[index];
+          group.members[index] = await new MemberProcess(options).healthy();
+          writers[index].start();
         }
-      }),
-  );
-}
+        await pause(REST_MILLIS);
+        for (const writer of writers) await writer.stop();
+        delay.stop();
+        const writes = writers.flatMap((writer) => writer.writes);
+        const bad = writes.filter((write) =>
+          write.answer !== "ok" || delay.waited(write) > LONGEST_MILLIS
+        );
+        assert.deepEqual(bad, []);
+        assert(writes.length > 100, `${writes.length} writes`);
+        await checkAllThere(group.urls[0], writes);
+      } finally {
+        await group.stop();
+      }
+    }),
+);

@@ -1,4 +1,4 @@
-/** The release archives of this checkout and of earlier releases, and builds that are made from them. */
+/** The release archives of this checkout and of the previous release, and builds that are made from them. */
 import { basename, join } from "node:path";
 import { ARCHITECTURE } from "../../../agents/machine/platform.ts";
 import { run } from "../../../agents/package/files.ts";
@@ -10,7 +10,7 @@ import {
   releaseName,
 } from "../../../agents/operations/upgrade/release.ts";
 import { projectRoot } from "../../source_tree.ts";
-import { COMMITS } from "../../system/releases.ts";
+import { PREVIOUS_COMMIT } from "../../system/releases.ts";
 import { releaseArchive } from "../release_archive.ts";
 
 const MAIN = "dist/command/agents.main.js";
@@ -24,8 +24,9 @@ export interface TestArchive {
 export class Archives {
   private constructor(readonly own: TestArchive, private readonly tree: string) {}
 
-  static async build(directory: string): Promise<Archives> {
-    const path = await releaseArchive();
+  /** @param path default: the archive of this checkout */
+  static async build(directory: string, path?: string): Promise<Archives> {
+    path ??= await releaseArchive();
     await Deno.mkdir(directory);
     await run(["tar", "-xf", path], directory);
     const tree = join(directory, basename(path, ".tar.gz"));
@@ -55,14 +56,11 @@ export class Archives {
   }
 }
 
-/** Builds the archive of a release with its own code. @returns its path */
-export async function buildEarlierArchive(
-  directory: string,
-  version: keyof typeof COMMITS,
-): Promise<string> {
+/** Builds the archive of the previous release with its own code. @returns its path */
+export async function buildPreviousArchive(directory: string): Promise<string> {
   const clone = join(directory, "earlier");
   await run(["git", "clone", "--quiet", "--shared", "--no-checkout", ".", clone], projectRoot());
-  await run(["git", "checkout", "--quiet", COMMITS[version]], clone);
+  await run(["git", "checkout", "--quiet", PREVIOUS_COMMIT], clone);
   const build = `const { buildArchives } = await import(Deno.args[0]);
     console.log(...await buildArchives("..", ["${ARCHITECTURE}"]));`;
   const module = join(clone, "agents/package/archive.ts");

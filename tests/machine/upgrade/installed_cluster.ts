@@ -120,8 +120,6 @@ export class InstalledCluster {
       echo '${JSON.stringify(settings)}' > /etc/balsa/${role}.yaml
       ${balsa} install ${role}
       systemctl enable --now balsa-${role}`);
-    // A unit of 0.3.0 is active before the server is ready.
-    await untilPasses(() => assert.match(this.on(name).log(), /^ready in/m), 200, 180_000);
   }
 
   kubectl(args: string, name = this.first.name): Promise<string> {

@@ -81,16 +81,11 @@ class MountedPod {
     this.disk = new Disk(name, join(node.directory, "disks", name), node.inside);
   }
 
-  /**
-   * Attaches its disk, and writes to its volumes.
-   * @param hasOldPaths true if its volumes must be where 1.2.0 finds them
-   */
-  async start(hasOldPaths = false): Promise<void> {
+  /** Attaches its disk, and writes to its volumes. */
+  async start(): Promise<void> {
     const { disk, name } = this;
-    const mounts = hasOldPaths
-      ? ["memory", "token", "csi/mount"]
-      : ["empty-dir/memory", `csi/${name}/mount`, `local-volume/${name}-static`]
-        .map((one) => `kubernetes.io~${one}`);
+    const mounts = ["empty-dir/memory", `csi/${name}/mount`, `local-volume/${name}-static`]
+      .map((one) => `kubernetes.io~${one}`);
     for (const one of ["host", "static"]) {
       await Deno.mkdir(join(disk.directory, one), { recursive: true });
     }
@@ -177,25 +172,21 @@ class MountedPod {
 
 /**
  * Each release keeps the pod that the other one has started, and then deletes it. Afterwards the
- * cluster runs the archive's release, and a new pod gets upstream's paths.
- * @param earlier the installed release
+ * cluster runs the archive's release.
  * @param upgrade runs `balsa upgrade`
  */
 export async function upgradeWithVolumes(
   cluster: InstalledCluster,
-  earlier: string,
   archive: string,
   upgrade: (args: string) => Promise<unknown>,
 ): Promise<void> {
-  const [before, after, last] = ["before", "after", "last"].map((name) =>
-    new MountedPod(cluster, name)
-  );
-  const disks = new Map([before, after, last].map(({ disk }) => [disk.name, disk]));
+  const [before, after] = ["before", "after"].map((name) => new MountedPod(cluster, name));
+  const disks = new Map([before, after].map(({ disk }) => [disk.name, disk]));
   await create(cluster, [object("CSIDriver", DRIVER, { spec: {} }, "storage.k8s.io/v1")]);
   await using _plugin = await serveDisks(cluster.rootDir(NODE_NAME), disks);
-  await before.start(earlier === "1.2.0");
+  await before.start();
   await upgrade(archive);
-  await Promise.all([before.check(), after.start(earlier === "1.2.0")]);
+  await Promise.all([before.check(), after.start()]);
   await upgrade("--undo");
   await Promise.all([before.check(), after.check()]);
   await after.delete();
@@ -203,7 +194,4 @@ export async function upgradeWithVolumes(
   await upgrade("--confirm");
   await before.check();
   await before.delete();
-  await last.start();
-  await last.check();
-  await last.delete();
 }

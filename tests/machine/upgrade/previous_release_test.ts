@@ -1,11 +1,10 @@
 /** Tests of nodes that were installed with the previous release. */
-import { PREVIOUS_RELEASE } from "../../system/releases.ts";
 import { systemTest } from "../../system/tools.ts";
 import { NEEDS } from "./installed_cluster.ts";
 import { testTraffic } from "./traffic_steps.ts";
 
 systemTest(
-  `nodes of ${PREVIOUS_RELEASE} are upgraded and taken back while pods with mounted volumes run`,
+  "nodes of the previous release are upgraded and taken back while pods with mounted volumes run",
   NEEDS,
-  (t) => testTraffic(t, PREVIOUS_RELEASE),
+  (t) => testTraffic(t, true),
 );

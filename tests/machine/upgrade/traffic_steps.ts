@@ -9,16 +9,12 @@ import { basename, join } from "node:path";
 import { createInterface } from "node:readline";
 import { pairFor } from "../../fakes/ingress_world.ts";
 import { OFFLINE_DENO } from "../../system/offline_deno.ts";
-import type { COMMITS } from "../../system/releases.ts";
 import { TEST_IMAGE } from "../../system/runtime/start.ts";
 import { until, untilPasses } from "../../until.ts";
-import { Archives, buildEarlierArchive, commitOf } from "./archives.ts";
+import { Archives, buildPreviousArchive, commitOf } from "./archives.ts";
 import { InstalledCluster } from "./installed_cluster.ts";
 import { upgradeWithVolumes } from "./mounted_volumes.ts";
 import { requiredStep } from "../../time_limit.ts";
-
-/** The release with which the nodes are installed; null = this one. */
-type EarlierRelease = keyof typeof COMMITS | null;
 
 const NODES = ["n1", "n2"];
 const NAME = "web.default.svc.cluster.local";
@@ -99,7 +95,7 @@ function startVisitor(cluster: InstalledCluster, ca: string) {
 async function runSteps(
   t: Deno.TestContext,
   cluster: InstalledCluster,
-  earlier: EarlierRelease,
+  isFromPrevious: boolean,
 ): Promise<void> {
   const { first: server, machines: { directory } } = cluster;
   const node = cluster.on("n1");
@@ -111,44 +107,18 @@ async function runSteps(
   const resolves = (server = "") =>
     cluster.kubectl(`-n other exec later -- busybox nslookup -type=a ${NAME} ${server}`);
   const archives = await Archives.build(join(directory, "archives"));
-  const first = earlier === null
-    ? archives.own.path
-    : await buildEarlierArchive(directory, earlier);
+  const first = isFromPrevious ? await buildPreviousArchive(directory) : archives.own.path;
   const ca = await installSite(cluster, first);
   await using visitor = startVisitor(cluster, ca);
   const started = await containers();
 
-  const startLater = async () => {
-    await cluster.kubectl(runPod("later", { command: ["sleep", "3600"] }));
-    assert.match(await untilPasses(() => resolves(), 1_000), /169\.254\.20\.53/);
-  };
-
-  if (earlier === "1.0.0") {
+  await cluster.kubectl(runPod("later", { command: ["sleep", "3600"] }));
+  assert.match(await untilPasses(() => resolves(), 1_000), /169\.254\.20\.53/);
+  if (isFromPrevious) {
     await step(
-      "1.0.0 is upgraded and taken back, and the pods of both keep their DNS",
+      "the nodes are upgraded and taken back, and pods keep their mounted volumes",
       async () => {
-        await cluster.withoutFailures(async () => {
-          await upgrade(archives.own.path);
-          await startLater();
-          await upgrade("--undo");
-          const left = await onNodes(
-            "ls /run/systemd/system; systemctl is-active 'balsa-traffic-*' || :",
-          );
-          assert.match(left.join(), /^(deactivating)?,(deactivating)?$/);
-          await resolves();
-          await visitor.isServed();
-          await upgrade(archives.own.path);
-          await upgrade("--confirm");
-        });
-        assert.equal(await containers(), started);
-      },
-    );
-  } else await startLater();
-  if (earlier !== null && earlier !== "1.0.0") {
-    await step(
-      `${earlier} is upgraded and taken back, and pods keep their mounted volumes`,
-      async () => {
-        const work = () => upgradeWithVolumes(cluster, earlier, archives.own.path, upgrade);
+        const work = () => upgradeWithVolumes(cluster, archives.own.path, upgrade);
         await visitor.withoutFailures(work, /page failed/);
         assert.equal(await containers(), started);
       },
@@ -237,7 +207,7 @@ async function runSteps(
   });
 }
 
-/** 1.0.0 doubles the time. With later releases, only the upgrade and its undo are tested. */
-export function testTraffic(t: Deno.TestContext, earlier: EarlierRelease): Promise<void> {
-  return InstalledCluster.with(["s", ...NODES], (cluster) => runSteps(t, cluster, earlier));
+/** @param isFromPrevious true = only the upgrade from the previous release and its undo are tested */
+export function testTraffic(t: Deno.TestContext, isFromPrevious: boolean): Promise<void> {
+  return InstalledCluster.with(["s", ...NODES], (cluster) => runSteps(t, cluster, isFromPrevious));
 }

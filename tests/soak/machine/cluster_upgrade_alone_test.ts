@@ -6,7 +6,7 @@ import assert from "node:assert/strict";
 import { basename, join } from "node:path";
 import type { BalancedWrite } from "../../system/servers/balanced_writer.ts";
 import { systemTest } from "../../system/tools.ts";
-import { Archives, buildEarlierArchive, commitOf } from "../../machine/upgrade/archives.ts";
+import { Archives, buildPreviousArchive, commitOf } from "../../machine/upgrade/archives.ts";
 import { InstalledCluster, NEEDS } from "../../machine/upgrade/installed_cluster.ts";
 import { OFFLINE_DENO } from "../../system/offline_deno.ts";
 import { requiredStep } from "../../time_limit.ts";
@@ -47,7 +47,7 @@ async function follow(
 }
 
 systemTest(
-  "a cluster of 0.4.0 is upgraded, and then again and back, without a failed request or lookup",
+  "a cluster of the previous release is upgraded and taken back, and so is the next, without a failed request or lookup",
   NEEDS,
   (t) =>
     InstalledCluster.with([...SERVERS, ...NODES], async (cluster) => {
@@ -61,7 +61,7 @@ systemTest(
         own: archives.own,
         next: await archives.variant("aaaaaaaa", HANGING_AGENT),
       }));
-      const earlier = await buildEarlierArchive(directory, "0.4.0");
+      const earlier = await buildPreviousArchive(directory);
       for (const name of [...SERVERS, ...NODES]) {
         await cluster.on(name).ok(`tar -C /opt -xf ${earlier}
           ln -sf /opt/${basename(earlier, ".tar.gz")}/bin/balsa /usr/local/bin/balsa`);
@@ -73,17 +73,19 @@ systemTest(
       const stopWriter = startWriter(cluster);
       let writes;
       try {
-        await step("balsa upgrade of 0.4.0 installs this release, which confirms it", () =>
+        await step("the previous release installs this one, which returns to it", () =>
           cluster.withoutFailures(async () => {
+            const [previous] = /\S+\+\S+/.exec(await cluster.first.ok(cluster.command("")))!;
             assert.equal(await follow(upgrade(own.path, "s1"), () => {}), 0);
             await cluster.assertRuns(own.release, "not confirmed");
-            assert.match(
-              await cluster.first.ok(cluster.command("")),
-              / 0\.4\.0\+\S+ +not confirmed/,
-            );
+            assert.equal(await follow(upgrade("--undo", "s2"), () => {}), 0);
+            await cluster.assertRuns(previous, "ok");
+          }));
+        await step("it is installed again, and confirmed", () =>
+          cluster.withoutFailures(async () => {
+            assert.equal(await follow(upgrade(own.path, "s3"), () => {}), 0);
             assert.equal(await follow(upgrade("--confirm", "s1"), () => {}), 0);
-            const show = `balsa storage-version --data-dir ${cluster.dataDir("s2")}`;
-            assert.match(await cluster.on("s2").ok(show), /version 2\b/);
+            await cluster.assertRuns(own.release, "ok");
           }));
         let limitMillis = 60_000;
         let millis = NaN;

@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { join } from "node:path";
 import { projectRoot } from "../../source_tree.ts";
 import { until, untilPasses } from "../../until.ts";
-import { COMMITS, unpackCommit } from "../../system/releases.ts";
+import { unpackPrevious } from "../../system/releases.ts";
 import { systemTest } from "../../system/tools.ts";
 import { Archives } from "../../machine/upgrade/archives.ts";
 import { InstalledCluster, NEEDS } from "../../machine/upgrade/installed_cluster.ts";
@@ -18,7 +18,7 @@ function guideSteps(): string {
 }
 
 systemTest(
-  "one machine of 0.3.0 is upgraded, and keeps its DNS without the agent",
+  "one machine of the previous release is upgraded, and keeps its DNS without the agent",
   NEEDS,
   (t) =>
     InstalledCluster.with(["one"], async (cluster) => {
@@ -35,17 +35,17 @@ systemTest(
       const faulty =
         "if (Deno.readTextFileSync('/run/failing').trim() === Deno.args[0]) Deno.exit(3);";
       const next = await archives.variant("aaaaaaaa", faulty);
-      const earlier = await unpackCommit(COMMITS["0.3.0"], cluster.machines.directory);
+      const earlier = await unpackPrevious(cluster.machines.directory);
       for (const role of ROLES) await cluster.install("one", role, earlier.command.join(" "));
       await cluster.startTraffic(1);
 
       await step("the guide's commands install an archive", () =>
-        // The DNS server of 0.3.0 stops with its agent.
         cluster.withoutFailures(async () => {
           await machine.ok(`archive=${own.path} role=server\n${guideSteps()}`);
           await machine.ok(["role=agent", ...guideSteps().split("\n").slice(2)].join("\n"));
-          await untilPasses(() => cluster.assertRuns(own.release, "ok"), 500);
-        }, ["request"]));
+          await untilPasses(() =>
+            cluster.assertRuns(own.release, "ok"), 500);
+        }));
       await step("pods resolve names while the agent is stopped, and while it can't start", () =>
         cluster.withoutFailures(async () => {
           await machine.ok(`systemctl stop balsa-agent

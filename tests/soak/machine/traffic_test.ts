@@ -6,5 +6,5 @@ import { testTraffic } from "../../machine/upgrade/traffic_steps.ts";
 systemTest(
   "sites and DNS keep working while agents and the server restart and are upgraded",
   NEEDS,
-  (t) => testTraffic(t, null),
+  (t) => testTraffic(t, false),
 );

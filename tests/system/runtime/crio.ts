@@ -115,7 +115,7 @@ async function writeConfig(
   socketPath: string,
   options: RuntimeOptions,
 ): Promise<void> {
-  const { isForEarlierRelease, pluginDirectory = "/usr/lib/cni" } = options;
+  const { pluginDirectory = "/usr/lib/cni" } = options;
   await Deno.mkdir(join(directory, "cni"));
   const runc = `runtime_path = "${await runcFor(directory)}"
 runtime_root = "${directory}/state/runc"
@@ -147,7 +147,7 @@ ${runc}
 [crio.runtime.runtimes.test-handler]
 ${runc}
 [crio.image]
-signature_policy = "${isForEarlierRelease ? "" : join(directory, "policy.json")}"
+signature_policy = "${join(directory, "policy.json")}"
 signature_policy_dir = "${directory}/policies"
 namespaced_auth_dir = "${directory}/auth"
 # Tests have no access to a registry.

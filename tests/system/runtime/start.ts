@@ -41,8 +41,6 @@ export interface RuntimeOptions {
   readonly insecureRegistry?: string;
   /** CRI-O's registries for short names; default: only `docker.io`. */
   readonly searchRegistries?: readonly string[];
-  /** Leaves out CRI-O's `signature_policy`, with which earlier releases start no container. */
-  readonly isForEarlierRelease?: boolean;
 }
 
 /** The flags that name its paths, for `up`, `agent` and `kubelet`. */

@@ -5,6 +5,7 @@ import { openRemoteStore } from "../../../store/client.ts";
 import { denoDeps } from "../../../store/mod.ts";
 import { freePort } from "../../free_port.ts";
 import { BALSA, balsaBy, type BalsaProcess, makeDataDir, startBalsa } from "../cluster.ts";
+import { unpackData } from "../releases.ts";
 import { untilPasses } from "../../until.ts";
 
 export interface TestServer extends BalsaProcess {
@@ -52,6 +53,19 @@ export class ServerGroup {
     };
     this.#running.set(name, server);
     return server;
+  }
+
+  /**
+   * Starts the servers of testdata/NAME.tar.gz. Their data has the address 127.0.0.1, and the peer
+   * ports from 26451 on, so that one test at a time can use it.
+   */
+  async startStored(data: string, names: readonly string[]): Promise<TestServer[]> {
+    await unpackData(data, this.#directory);
+    return await Promise.all(names.map((name, i) => {
+      const ports = { "--port": freePort(), "--peer-port": 26451 + i, "--etcd-port": freePort() };
+      this.#ports.set(name, Object.entries(ports).flat().map(String));
+      return this.start(name);
+    }));
   }
 
   /** Starts a server that joins by a token made on another one. */

@@ -6,15 +6,7 @@ import assert from "node:assert/strict";
 import { join } from "node:path";
 import { freePort } from "../../../free_port.ts";
 import { TIMEOUT, until } from "../../../until.ts";
-import {
-  balsaInside,
-  Kubectl,
-  makeDataDir,
-  run,
-  startBalsa,
-  startCluster,
-} from "../../../system/cluster.ts";
-import { startWayOf } from "../../../system/releases.ts";
+import { balsaInside, Kubectl, makeDataDir, run, startCluster } from "../../../system/cluster.ts";
 import { mountsBelow } from "../../../system/runtime/directory.ts";
 import { cutPower } from "../../../system/runtime/power_cut.ts";
 import {
@@ -26,6 +18,7 @@ import {
 import { systemTest } from "../../../system/tools.ts";
 
 const SECRET = "example-secret-text";
+const SECRET_VOLUME = "volumes/kubernetes.io~secret/secret";
 const TOKEN_DIRECTORY = "/var/run/secrets/kubernetes.io/serviceaccount";
 
 function podOf(name: string, command = "sleep 3600", restartPolicy = "Always"): string {
@@ -90,12 +83,10 @@ systemTest(
     await using cleanup = new AsyncDisposableStack();
     const dataDir = await makeDataDir();
     cleanup.defer(() => Deno.remove(dataDir, { recursive: true }));
-    const runtime = await startRuntime([], { isForEarlierRelease: true });
+    const runtime = await startRuntime();
     cleanup.defer(() => runtime.stop());
     const options = { dataDir, port: freePort(), flags: runtimeFlags(runtime) };
-    const up = ["up", "--data-dir", dataDir, "--port", `${options.port}`];
-    const earlier = await startWayOf("0.2.0", dataDir);
-    let cluster = await startBalsa([...up, ...options.flags], [], earlier);
+    let cluster = await startCluster(options);
     cleanup.defer(() => cluster.kill());
     const access = { dataDir, kubeconfig: join(dataDir, "kubeconfig") };
     const node = new Node(new Kubectl("kubectl-1.36", access), join(dataDir, "kubelet"));
@@ -104,8 +95,13 @@ systemTest(
     await node.kubectl.ok("apply -f -", podOf("ended", "true", "Never"));
     await node.start("old");
     await node.kubectl.until("get pod ended", (text) => text.includes("Completed"));
-    assert.equal((await node.onDisk("ended")).length, 3);
+    const directories = await Promise.all(["ended", "old"].map((name) => node.directoryOf(name)));
     await cluster.stop();
+    // Releases up to 0.3.0 have left Secrets on the disk.
+    for (const directory of directories) {
+      const script = `umount "$0"; mkdir -p "$0" && echo ${SECRET} > "$0/word"`;
+      assert.equal((await run("sh", ["-c", script, join(directory, SECRET_VOLUME)])).code, 0);
+    }
     cluster = await startCluster(options);
     await newPod(test, node);
     await upgrade(test, node);
@@ -175,7 +171,8 @@ async function upgrade(test: Deno.TestContext, node: Node): Promise<void> {
   const { kubectl } = node;
   await test.step("after an upgrade, a running pod still gets updates, and an Event names its volumes on the disk", async () => {
     await kubectl.ok(`patch secret login -p {"stringData":{"word":"${SECRET}2"}}`);
-    await node.shows("old", "/secret/word", `${SECRET}2`);
+    const file = join(await node.directoryOf("old"), SECRET_VOLUME, "word");
+    await until(async () => await Deno.readTextFile(file) === `${SECRET}2`, 200);
     const events = await kubectl.until(
       "get events --field-selector reason=VolumeOnDisk",
       (text) => text.includes('Volume "secret" is on the node'),

@@ -1,9 +1,8 @@
-/** Tests of the paths of volumes in a pod's directory, through an upgrade from 1.2.0 by hand. */
+/** Tests of the paths of volumes in a pod's directory, also of one that 1.2.0 has prepared. */
 import assert from "node:assert/strict";
 import { join } from "node:path";
 import { freePort } from "../../../free_port.ts";
-import { Kubectl, makeDataDir, startCluster, type StartWay } from "../../../system/cluster.ts";
-import { COMMITS, unpackCommit } from "../../../system/releases.ts";
+import { Kubectl, makeDataDir, startCluster } from "../../../system/cluster.ts";
 import { mountsBelow, run } from "../../../system/runtime/directory.ts";
 import {
   RUNTIME_NEEDS,
@@ -50,7 +49,7 @@ class Pods {
   constructor(readonly kubectl: Kubectl, readonly runtime: TestRuntime, readonly root: string) {}
 
   async start(name: string): Promise<void> {
-    await this.kubectl.ok("create -f -", objectsOf(name));
+    await this.kubectl.ok("apply -f -", objectsOf(name));
     await this.kubectl.ok(`wait pod/${name} --for=condition=Ready ${TIMEOUT}`);
     const script = `for v in ${WRITTEN.join(" ")}; do echo $v > /v/$v/$v; done`;
     await this.kubectl.ok(`exec ${name} -- sh -ec '${script}'`);
@@ -101,8 +100,17 @@ class Pods {
   }
 }
 
+/** Leaves the directory of a pod as 1.2.0 has prepared it: each volume is `volumes/NAME`. */
+async function makeFlat(podDirectory: string): Promise<void> {
+  for (const mount of await mountsBelow(podDirectory)) await run("umount", [mount]);
+  await run("rm", ["-rf", join(podDirectory, "volumes")]);
+  for (const name of [...WRITTEN, ...PROJECTED]) {
+    await Deno.mkdir(join(podDirectory, "volumes", name), { recursive: true });
+  }
+}
+
 systemTest(
-  "new pods get upstream's paths, those of 1.2.0 keep theirs, and no downgrade loses a file",
+  "new pods get upstream's paths, and those of 1.2.0 keep theirs",
   ["kubectl-1.36", ...RUNTIME_NEEDS],
   async (test) => {
     await using cleanup = new AsyncDisposableStack();
@@ -111,19 +119,28 @@ systemTest(
       (it) => Deno.remove(it, { recursive: true }),
     );
     const runtime = cleanup.adopt(await startRuntime(), (it) => it.stop());
-    const earlier = await unpackCommit(COMMITS["1.2.0"], dataDir);
     const options = { dataDir, port: freePort(), flags: runtimeFlags(runtime) };
-    let cluster = await startCluster({ ...options, way: earlier });
+    let cluster = await startCluster(options);
     cleanup.defer(() => cluster.kill());
-    const restart = async (way?: StartWay) => {
-      await cluster.stop();
-      cluster = await startCluster({ ...options, way });
+    const restart = async (meanwhile = () => Promise.resolve()) => {
+      await cluster.stop().then(meanwhile);
+      cluster = await startCluster(options);
     };
     const kubectl = new Kubectl("kubectl-1.36", cluster);
     const pods = new Pods(kubectl, runtime, join(dataDir, "kubelet"));
+    // It waits for its ConfigMap.
+    await kubectl.ok("apply -f -", objectsOf("old"));
+    await kubectl.ok(`wait pod/old --for=condition=PodScheduled ${TIMEOUT}`);
+    const old = join(
+      pods.root,
+      "pods",
+      await kubectl.ok("get pod old -o jsonpath={.metadata.uid}"),
+    );
+    await restart(() => makeFlat(old));
     await kubectl.ok("create configmap config");
     await kubectl.ok("create secret generic secret --from-literal secret=word");
     await pods.start("old");
+    assert.equal(await Deno.readTextFile(join(old, "volumes/disk/disk")), "disk\n");
     await test.step("a pod of 1.2.0 keeps its container, and its files after a crash", async () => {
       const container = await pods.container("old");
       await restart();
@@ -134,25 +151,15 @@ systemTest(
       await pods.check("old");
     });
     await test.step("the volumes of a new pod are where backup programs search", async () => {
-      await Promise.all([pods.start("new"), pods.start("deleted")]);
+      await pods.start("new");
       await pods.checkPaths("new");
-    });
-    await test.step("without a drain, 1.2.0 gives a new pod no empty volumes", async () => {
-      await restart(earlier);
-      await pods.check("old");
-      await kubectl.ok("delete pod deleted --wait=false");
-      await cluster.shows(/is a mount point/);
-      await pods.crash("new");
-      await kubectl.until("get events", (text) => /pod\/new .*failed for volume "disk"/.test(text));
-      await restart();
-      await pods.check("new");
     });
     await test.step("deleted pods leave no mounts, and the files of their claims", async () => {
       await kubectl.ok(`delete pods --all ${TIMEOUT}`);
       assert.deepEqual(await mountsBelow(pods.root), []);
       assert.equal(
         await run("sh", ["-c", `cat ${pods.root}/volumes/*/claim`]),
-        "claim\n".repeat(3),
+        "claim\n".repeat(2),
       );
     });
   },
