@@ -15,7 +15,7 @@ import { forgetParts } from "../../agents/api/parts.ts";
 import { findResource } from "../../agents/api/resources.ts";
 import { bodiesOf, isLossless, warmUp } from "../support/warm_parts.ts";
 import { seededFill } from "../../agents/lab/simulation/random.ts";
-import { type Turns, UNLIMITED_TURNS } from "../../agents/machine/turns/budget.ts";
+import { HandClock } from "./hand_clock.ts";
 import { MemoryStore } from "./memory_store.ts";
 
 /**
@@ -31,61 +31,7 @@ export const ADMIN: UserInfo = {
   groups: ["system:masters", "system:authenticated"],
 };
 
-/** A clock that tests advance. */
-export class HandClock {
-  /** Tests of pauses set a budget. */
-  turns: Turns = UNLIMITED_TURNS;
-  #now: number;
-  readonly #timers = new Set<{ at: number; every: number; callback: () => void }>();
-
-  constructor(startMillis = Date.UTC(2026, 0, 2, 3, 4, 5)) {
-    this.#now = startMillis;
-  }
-
-  nowMillis(): number {
-    return this.#now;
-  }
-
-  after(delayMillis: number, callback: () => void): () => void {
-    return this.#add({ at: this.#now + delayMillis, every: 0, callback });
-  }
-
-  every(intervalMillis: number, callback: () => void): () => void {
-    return this.#add({ at: this.#now + intervalMillis, every: intervalMillis, callback });
-  }
-
-  /** Number of pending timers. */
-  get pending(): number {
-    return this.#timers.size;
-  }
-
-  /** Advances time and runs the due timers, in order. */
-  advance(millis: number): void {
-    const end = this.#now + millis;
-    for (;;) {
-      const due = [...this.#timers].filter((timer) => timer.at <= end)
-        .sort((a, b) => a.at - b.at)[0];
-      if (due === undefined) break;
-      this.#now = due.at;
-      if (due.every > 0) due.at += due.every;
-      else this.#timers.delete(due);
-      due.callback();
-    }
-    this.#now = end;
-  }
-
-  /** Moves time as a machine's sleep does: each timer that fell due runs once. */
-  jump(millis: number): void {
-    this.#now += millis;
-    for (const timer of this.#timers) if (timer.every > 0) timer.at = Math.max(timer.at, this.#now);
-    this.advance(0);
-  }
-
-  #add(timer: { at: number; every: number; callback: () => void }): () => void {
-    this.#timers.add(timer);
-    return () => void this.#timers.delete(timer);
-  }
-}
+export { HandClock };
 
 export interface RealApi {
   readonly server: ApiServer;

@@ -1,30 +1,24 @@
 /** A clock that only tests advance. */
 import type { Timer } from "../../store/interfaces.ts";
-
-interface Scheduled {
-  at: number;
-  readonly every: number;
-  readonly callback: () => void;
-}
+import { HandClock } from "./hand_clock.ts";
 
 export class FakeTimer implements Timer {
-  #now = 0;
-  readonly #scheduled = new Set<Scheduled>();
+  readonly #clock = new HandClock(0);
 
   now(): number {
-    return this.#now;
+    return this.#clock.nowMillis();
   }
 
   wallNow(): number {
-    return 1_700_000_000_000 + this.#now;
+    return 1_700_000_000_000 + this.now();
   }
 
   every(intervalMillis: number, callback: () => void): () => void {
-    return this.#add({ at: this.#now + intervalMillis, every: intervalMillis, callback });
+    return this.#clock.every(intervalMillis, callback);
   }
 
   after(delayMillis: number, callback: () => void): () => void {
-    return this.#add({ at: this.#now + delayMillis, every: 0, callback });
+    return this.#clock.after(delayMillis, callback);
   }
 
   /** A real turn of the event loop, so that promises settle between two pieces of work. */
@@ -34,24 +28,9 @@ export class FakeTimer implements Timer {
 
   /** Advances the clock; all due work settles between two moments. */
   async advance(millis: number): Promise<void> {
-    const end = this.#now + millis;
-    while (true) {
-      const next = [...this.#scheduled].filter(({ at }) => at <= end)
-        .sort((a, b) => a.at - b.at)[0];
-      if (next === undefined) break;
-      this.#now = Math.max(this.#now, next.at);
-      if (next.every > 0) next.at += next.every;
-      else this.#scheduled.delete(next);
-      next.callback();
-      await settle();
-    }
-    this.#now = end;
+    const end = this.now() + millis;
+    while (this.#clock.step(end)) await settle();
     await settle();
-  }
-
-  #add(scheduled: Scheduled): () => void {
-    this.#scheduled.add(scheduled);
-    return () => this.#scheduled.delete(scheduled);
   }
 }
 

@@ -1,18 +1,10 @@
 /** A real kube-apiserver with an audit log, two users with tokens, and the chosen components. */
 import assert from "node:assert/strict";
 import { join } from "node:path";
-import { namespaces } from "../../agents/api/resources.ts";
 import type { Client } from "../../agents/client/client.ts";
 import { createHttpsClient } from "../../agents/client/https.ts";
 import { formatForkKubeconfig } from "../../agents/lab/fork/fork_files.ts";
-import { freePort } from "../free_port.ts";
-import {
-  killAndRemove,
-  planApiServer,
-  planEtcd,
-  SCHEDULER_FLAGS,
-  START_MILLIS,
-} from "./peer_kubernetes.ts";
+import { SCHEDULER_FLAGS, START_MILLIS, startPeer } from "./peer_kubernetes.ts";
 import { requireTool } from "./tools.ts";
 import { untilPasses } from "../until.ts";
 
@@ -54,53 +46,34 @@ export async function startBareKubernetes(
   { "kube-apiserver": flags = [], ...components }: Partial<Record<Program, readonly string[]>>,
   programs?: string,
 ): Promise<BareKubernetes> {
-  const directory = await Deno.makeTempDir({ prefix: "balsa-kubernetes-" });
-  const write = (name: string, text: string) => {
+  const write = (directory: string, name: string, text: string) => {
     Deno.writeTextFileSync(join(directory, name), text, { mode: 0o600 });
     return join(directory, name);
   };
-  const etcd = planEtcd(directory);
   const reader = crypto.randomUUID();
-  const plan = await planApiServer(directory, etcd.url, freePort(), `${reader},reader,2\n`);
-  const [cluster, admin] = [{ server: plan.server, ca: plan.ca }, plan.token];
-  const kubeconfigs = {
-    admin: write("admin", formatForkKubeconfig("real", { ...cluster, token: admin })),
-    reader: write("reader", formatForkKubeconfig("real", { ...cluster, token: reader })),
-  };
-  const children: Deno.ChildProcess[] = [];
-  const run = (program: string, args: readonly string[]) => {
-    const options = {
-      args: args as string[],
-      env: { GOGC: "400" },
-      stdout: "null",
-      stderr: "null",
-    } as const;
-    children.push(new Deno.Command(program, options).spawn());
-  };
-  const client = createHttpsClient({ ...cluster, token: admin });
-  const stop = () => {
-    client.close();
-    return killAndRemove(children, directory);
-  };
-  run(requireTool("etcd-3.5"), [...etcd.flags, "--unsafe-no-fsync"]);
-  const auditLog = join(directory, "audit.log");
-  run(programOf("kube-apiserver", programs), [
-    ...plan.flags,
+  const paths = { apiserver: programOf("kube-apiserver", programs), etcd: requireTool("etcd-3.5") };
+  const { ca, directory, etcd, run, server, stop, token } = await startPeer(paths, (directory) => [
     "--authorization-mode=RBAC",
     "--disable-admission-plugins=ServiceAccount,TaintNodesByCondition",
-    `--audit-log-path=${auditLog}`,
-    `--audit-policy-file=${write("audit.json", JSON.stringify(AUDIT_POLICY))}`,
+    `--audit-log-path=${join(directory, "audit.log")}`,
+    `--audit-policy-file=${write(directory, "audit.json", JSON.stringify(AUDIT_POLICY))}`,
     ...flags,
-  ]);
-  await untilPasses(() => client.get(namespaces, { name: "default" }), 300, START_MILLIS)
-    .then(() => untilHealthy(cluster, admin))
-    .catch(async (cause) => {
-      await stop();
-      throw new Error("kube-apiserver is not ready", { cause });
-    });
+  ], { isHasty: true, users: `${reader},reader,2\n` });
+  await untilHealthy({ ca, server }, token).catch(async (cause) => {
+    await stop();
+    throw new Error("kube-apiserver is not healthy", { cause });
+  });
+  const kubeconfigOf = (name: string, token: string) =>
+    write(directory, name, formatForkKubeconfig("real", { ca, server, token }));
+  const kubeconfigs = {
+    admin: kubeconfigOf("admin", token),
+    reader: kubeconfigOf("reader", reader),
+  };
   for (const [tool, flags] of Object.entries(components)) {
     const args = [`--kubeconfig=${kubeconfigs.admin}`, ...SCHEDULER_FLAGS, ...flags];
     run(programOf(tool as Program, programs), args);
   }
-  return { client, kubeconfigs, etcd: etcd.url, auditLog, stop };
+  const client = createHttpsClient({ ca, server, token });
+  const auditLog = join(directory, "audit.log");
+  return { client, kubeconfigs, etcd, auditLog, stop: () => (client.close(), stop()) };
 }

@@ -58,51 +58,84 @@ export async function versionOf(program: string): Promise<string> {
   return /\d+\.\d+\.\d+/.exec(new TextDecoder().decode(stdout))?.[0] ?? "?";
 }
 
+export interface PeerOptions {
+  /** Further lines of the token file. */
+  readonly users?: string;
+  /** True for tests: etcd does not sync, and Go collects garbage seldom. */
+  readonly isHasty?: boolean;
+  readonly port?: number;
+}
+
+export interface StartedPeer extends Access {
+  readonly admin: PemPair;
+  readonly directory: string;
+  /** The client URL of its etcd. */
+  readonly etcd: string;
+  readonly pids: readonly number[];
+  /** Starts a further program, which ends with the others. */
+  readonly run: (program: string, args: readonly string[]) => void;
+  readonly stop: () => Promise<void>;
+}
+
 /**
- * @param moreFlags of kube-apiserver
+ * @param flagsIn further flags of kube-apiserver, with a directory for their files
  * Errors: rejects if the server does not become ready.
  */
+export async function startPeer(
+  programs: Pick<Kubernetes, "apiserver" | "etcd">,
+  flagsIn: (directory: string) => readonly string[],
+  { isHasty = false, port = freePort(), users }: PeerOptions = {},
+): Promise<StartedPeer> {
+  const directory = await Deno.makeTempDir({ prefix: "balsa-kubernetes-" });
+  const [children, pids] = [[] as Deno.ChildProcess[], [] as number[]];
+  const run = (program: string, args: readonly string[]) => {
+    const options = {
+      ...isHasty && { env: { GOGC: "400" } },
+      stdout: "null",
+      stderr: "null",
+    } as const;
+    children.push(new Deno.Command(program, { args: [...args], ...options }).spawn());
+    pids.push(children.at(-1)!.pid);
+  };
+  const stop = async () => {
+    for (const child of children) {
+      await Promise.try(() => child.kill("SIGKILL")).catch(() => {});
+      await child.status;
+    }
+    await Deno.remove(directory, { recursive: true });
+  };
+  try {
+    const etcd = planEtcd(directory);
+    run(programs.etcd, [...etcd.flags, ...isHasty ? ["--unsafe-no-fsync"] : []]);
+    const { flags, ...access } = await planApiServer(directory, etcd.url, port, users);
+    run(programs.apiserver, [...flags, ...flagsIn(directory)]);
+    await untilReady(access);
+    return { ...access, directory, etcd: etcd.url, pids, run, stop };
+  } catch (error) {
+    await stop();
+    throw error;
+  }
+}
+
+/** @param moreFlags of kube-apiserver */
 export async function withKubernetes<T>(
   programs: Kubernetes,
   use: (running: RunningKubernetes) => Promise<T>,
   moreFlags: readonly string[] = [],
-  port = freePort(),
+  port?: number,
 ): Promise<T> {
-  const directory = await Deno.makeTempDir({ prefix: "balsa-bench-kubernetes-" });
-  const children: Deno.ChildProcess[] = [];
-  const run = (program: string, args: string[]) => {
-    children.push(new Deno.Command(program, { args, stdout: "null", stderr: "null" }).spawn());
-  };
-  try {
-    const etcd = planEtcd(directory);
-    run(programs.etcd, etcd.flags);
-    const { flags, admin, ...access } = await planApiServer(directory, etcd.url, port);
-    run(programs.apiserver, [...flags, "--authorization-mode=Node,RBAC", ...moreFlags]);
-    const pids = children.map(({ pid }) => pid);
-    const side = { ...access, pids };
-    await untilReady(side);
-    const kubeconfig = writeKubeconfig(directory, side, admin);
-    const starter = (program: string) => () => {
-      run(program, [`--kubeconfig=${kubeconfig}`, ...SCHEDULER_FLAGS]);
-      pids.push(children.at(-1)!.pid);
-    };
-    return await use({
-      ...side,
-      kubeconfig,
-      startScheduler: starter(programs.scheduler),
-      startControllers: starter(join(dirname(programs.apiserver), "kube-controller-manager")),
-    });
-  } finally {
-    await killAndRemove(children, directory);
-  }
-}
-
-export async function killAndRemove(children: readonly Deno.ChildProcess[], directory: string) {
-  for (const child of children) {
-    await Promise.try(() => child.kill("SIGKILL")).catch(() => {});
-    await child.status;
-  }
-  await Deno.remove(directory, { recursive: true });
+  const flags = ["--authorization-mode=Node,RBAC", ...moreFlags];
+  await using stack = new AsyncDisposableStack();
+  const peer = stack.adopt(await startPeer(programs, () => flags, { port }), ({ stop }) => stop());
+  const kubeconfig = writeKubeconfig(peer.directory, peer, peer.admin);
+  const starter = (program: string) => () =>
+    peer.run(program, [`--kubeconfig=${kubeconfig}`, ...SCHEDULER_FLAGS]);
+  const { ca, pids, server, token } = peer;
+  return await use({
+    ...{ ca, kubeconfig, pids, server, token },
+    startScheduler: starter(programs.scheduler),
+    startControllers: starter(join(dirname(programs.apiserver), "kube-controller-manager")),
+  });
 }
 
 /** @returns the client URL and the flags of a single etcd on free ports */
@@ -117,7 +150,7 @@ export function planEtcd(directory: string): { readonly url: string; readonly fl
 }
 
 /** Writes kube-apiserver's credentials. @param users further lines of its token file */
-export async function planApiServer(
+async function planApiServer(
   directory: string,
   etcd: string,
   port: number,
