@@ -25,15 +25,13 @@ import { BudgetSpent, Work } from "./work.ts";
 
 export { type Declaration, global, member } from "./functions.ts";
 export {
-  type AccessQuestion,
-  type AccessResponse,
   type AskAccess,
   AUTHORIZER,
   authorizerValue,
   requestResourceValue,
   RESOURCE_CHECK,
 } from "./library/authorizer.ts";
-export { QUANTITY, quantityOf, SEMVER, semverOf } from "./library/amounts.ts";
+export { QUANTITY, quantityOf, semverOf } from "./library/amounts.ts";
 export * from "./types.ts";
 export {
   CelError,

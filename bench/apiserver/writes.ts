@@ -254,10 +254,8 @@ async function main(): Promise<void> {
     "turns": [integer(1), "6", "turns that are measured"],
     "pods": [integer(1), "20000", "pods of the row that measures memory"],
     "quick": [boolean, "false", "use the smallest sizes instead, which show that the bench works"],
-    "cores": [optional(integer(1)), "", "has no effect"],
     "json": JSON_FLAG,
   }, WRITE_ROWS);
-  if (cores !== null) console.log("--cores has no effect: the API server has no workers");
   await using stack = new AsyncDisposableStack();
   const items = await benchWrites({
     ...values,
