@@ -244,7 +244,7 @@ async function treeOf(stack: AsyncDisposableStack, against: string): Promise<str
 }
 
 async function main(): Promise<void> {
-  const { against, cores, json, peer, quick, ...values } = readFlags("writes", {
+  const { against, json, peer, quick, ...values } = readFlags("writes", {
     "only": onlyFlag(WRITE_ROWS),
     "against": [optional(text), "", "also measure this commit, or the tree at this absolute path"],
     "peer": [boolean, "false", "also measure a pod's life on kube-apiserver with etcd"],
