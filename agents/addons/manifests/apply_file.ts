@@ -7,8 +7,7 @@ import type { Entry } from "./manifest_records.ts";
 import { CHART, typeOf } from "./object_reference.ts";
 import type { Declared, ManifestFile } from "./plan_manifests.ts";
 
-/** These can define a custom kind or its fields. */
-const DEFINING = [CHART, "apiextensions.k8s.io/CustomResourceDefinition"];
+const DEFINITION = "apiextensions.k8s.io/CustomResourceDefinition";
 /** The groups of Kubernetes that no definition can extend. */
 const BUILT_IN_GROUP = /^[^.]*\/[^/]*$/;
 /** Rejections as invalid that another object of the file can resolve. */
@@ -26,12 +25,12 @@ export async function applyFile(
   { client, warn }: { readonly client: Client; readonly warn: (message: string) => void },
 ): Promise<Outcome> {
   const outcome: Outcome = { applied: [], problems: [] };
-  const defines = content.objects.some(({ reference }) => DEFINING.includes(typeOf(reference)));
+  const types = new Set(content.objects.map(({ reference }) => typeOf(reference)));
   const placeOf = ({ line, reference: { kind, name } }: Declared) =>
     `line ${line}: ${kind || "object"} ${name}`;
   for (const one of due.length > 1 ? due : []) {
-    const error = await check(one, client);
-    if (error === null || !isErrorOfText(error, one, defines)) continue;
+    const error = await check(one, types, client);
+    if (error === null || !isErrorOfText(error, one, types)) continue;
     outcome.problems.push(`${placeOf(one)}: ${error.message}`);
   }
   for (const one of outcome.problems.length === 0 ? due : []) {
@@ -43,26 +42,36 @@ export async function applyFile(
   return outcome;
 }
 
-/** An object whose namespace does not exist yet is checked in one that always does. */
-async function check({ object }: Declared, client: Client): Promise<Error | null> {
+/** If its file might create its namespace, an object is checked in one that always exists. */
+async function check(
+  { object }: Declared,
+  types: ReadonlySet<string>,
+  client: Client,
+): Promise<Error | null> {
   const attempt = (metadata: typeof object.metadata) =>
     applyObject(client, { ...object, metadata }, { dryRun: true, warn: () => {} })
       .then(() => null, rejectionOf);
   const error = await attempt(object.metadata);
-  if (!(error instanceof ApiError && error.status.details?.kind === "namespaces")) return error;
+  if (!lacksNamespace(error) || !(types.has("/Namespace") || types.has(CHART))) return error;
   return await attempt({ ...object.metadata, namespace: "kube-public" });
 }
 
 /**
- * False if the object waits for another one, perhaps of its own file: a kind, a quota, a webhook.
- * @param defines whether the file can change custom kinds
+ * False if another object of its file might resolve the error: a definition, a quota, a webhook.
+ * @param types of the file's objects
  */
-function isErrorOfText(error: Error, { reference }: Declared, defines: boolean): boolean {
-  if (error instanceof UnknownKind) return BUILT_IN_GROUP.test(typeOf(reference));
-  if (!(error instanceof ApiError)) return true;
+function isErrorOfText(error: Error, { reference }: Declared, types: ReadonlySet<string>): boolean {
+  const defines = types.has(DEFINITION) || types.has(CHART);
+  if (error instanceof UnknownKind) return !defines || BUILT_IN_GROUP.test(typeOf(reference));
+  if (!(error instanceof ApiError) || lacksNamespace(error)) return true;
   const [version, group = ""] = reference.apiVersion.split("/").reverse();
   if (defines && findKind(group, version, reference.kind) === undefined) return false;
   return [400, 422].includes(error.status.code!) && !CAUSED_BY_OTHERS.test(error.message);
+}
+
+function lacksNamespace(error: Error | null): boolean {
+  return error instanceof ApiError && error.reason === "NotFound" &&
+    error.status.details?.kind === "namespaces";
 }
 
 function rejectionOf(error: unknown): Error {

@@ -289,7 +289,13 @@ apiTest("a retry applies only rejected objects; a start applies nothing again", 
   const server = new Server(api);
   const { client } = server;
   const late = withMetadata(claim("late"), { namespace: "later" });
-  const objects = [job("web"), web(), late, objectOf("helm.cattle.io/v1 HelmChartConfig", "a")];
+  const objects = [
+    job("web"),
+    web(),
+    late,
+    chart("a"),
+    objectOf("helm.cattle.io/v1 HelmChartConfig", "a"),
+  ];
   const state = async () => ({
     jobs: (await client.list(jobs)).items.length,
     replicas: (await client.get(deployments, WEB)).spec.replicas,
@@ -364,6 +370,11 @@ const ERRORS: Record<string, [text: string, problem: RegExp]> = {
     /spec.b: field not/,
   ],
   "a mistyped kind": [formatObjects([objectOf("apps/v1 Deploymnt", "a")]), /no kind Deploymnt/],
+  "an undefined kind": [formatObjects([objectOf("example.com/v1 Gadget", "a")]), /no kind Gadget/],
+  "a mistyped namespace": [
+    formatObjects([withMetadata(web(), { namespace: "shpo" })]),
+    /"shpo" not found/,
+  ],
   "a namespace that YAML reads as a number": [
     formatObjects([withMetadata(web(), { namespace: 2024 })]),
     /metadata.namespace must be a string/,
