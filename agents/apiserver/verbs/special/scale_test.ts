@@ -2,6 +2,9 @@
 import assert from "node:assert/strict";
 import { apiTest, type RealApi } from "../../../../tests/fakes/api_server.ts";
 import { define, WIDGETS } from "../../../../tests/fakes/widgets.ts";
+import { accountUser } from "../../../api/component_users.ts";
+import { deployments } from "../../../api/resources.ts";
+import { createInProcessClient } from "../../../client/in_process.ts";
 
 const APPS = "/apis/apps/v1/namespaces/default";
 const APPLY = { headers: { "content-type": "application/apply-patch+yaml" } };
@@ -108,6 +111,22 @@ apiTest("scale: the client that writes the count owns it", async (api) => {
   const patch = { spec: { replicas: 4 } };
   await api.ask("PATCH", `${url}/scale?fieldManager=autoscaler`, patch, merge);
   assert.deepEqual(await owners(api, url), ["autoscaler Update apps/v1 scale"]);
+});
+
+apiTest("scale: a first apply does not undo the autoscaler", async (api) => {
+  const url = `${APPS}/deployments/a`;
+  const object = { apiVersion: "apps/v1", kind: "Deployment", metadata: { name: "a" }, spec: SPEC };
+  await api.ask("POST", `${APPS}/deployments?fieldManager=creator`, object);
+  const user = accountUser("horizontal-pod-autoscaler");
+  await createInProcessClient({ port: api.server.port, user }).patch(
+    deployments,
+    { namespace: "default", name: "a", subresource: "scale" },
+    { type: "application/merge-patch+json", body: { spec: { replicas: 4 } } },
+  );
+  assert.deepEqual(await owners(api, url), ["kube-controller-manager Update apps/v1 scale"]);
+  const applied = await api.ask("PATCH", `${url}?fieldManager=kubectl`, object, APPLY);
+  assert.equal(applied.status, 409, applied.text);
+  assert.match(applied.json.message, /"kube-controller-manager" with subresource "scale"/);
 });
 
 apiTest(
