@@ -43,8 +43,10 @@ function startService(objects: Map<string, Uint8Array>) {
         `</Contents>`
       );
       const more = found.length > 1
-        ? `<NextContinuationToken>${found[0]}</NextContinuationToken>`
-        : "";
+        ? `<IsTruncated>true</IsTruncated><NextContinuationToken>${
+          found[0]
+        }</NextContinuationToken>`
+        : "<IsTruncated>false</IsTruncated><NextContinuationToken></NextContinuationToken>";
       return new Response(`<ListBucketResult>${pages}${more}</ListBucketResult>`);
     }
     if (request.method === "PUT") objects.set(key, body);

@@ -67,8 +67,13 @@ Deno.test("a listing contains every key unchanged", () => {
     }),
     { numRuns: 100 },
   );
-  const more = "<NextContinuationToken>a&amp;b==</NextContinuationToken>";
-  assert.equal(parseListing(more).next, "a&b==");
+  const page = (isTruncated: boolean, token: string) =>
+    parseListing(
+      `<IsTruncated>${isTruncated}</IsTruncated><NextContinuationToken>${token}</NextContinuationToken>`,
+    );
+  assert.equal(page(true, "a&amp;b==").next, "a&b==");
+  assert.deepEqual([page(false, "").next, page(false, "a").next], [null, null]);
+  assert.throws(() => page(true, ""), /incomplete/);
   const refusal = "<Error><Code>NoSuchBucket</Code><Message>it&apos;s gone</Message></Error>";
   assert.deepEqual(parseRefusal(refusal), { code: "NoSuchBucket", message: "it's gone" });
   assert.equal(parseRefusal("<html>"), null);
