@@ -166,6 +166,19 @@ Deno.test("the name servers of a resolv.conf are used, except this server itself
   ]);
 });
 
+Deno.test("every spelling of a name server gives the address that responds", () => {
+  const responders = {
+    "2001:db8:0:0:0:0:0:a53": "2001:db8::a53",
+    "2001:0DB8::0A53": "2001:db8::a53",
+    "FE80::0001%Eth0": "fe80::1%Eth0",
+    "::ffff:192.0.2.1": "192.0.2.1",
+    "0.0.0.0": "127.0.0.1",
+  };
+  for (const [written, address] of Object.entries(responders)) {
+    assert.deepEqual(nameServers(`nameserver ${written}`), [{ address, port: 53 }]);
+  }
+});
+
 Deno.test("only clients with private addresses can have queries forwarded", () => {
   const near = ["127.0.0.1", "10.1.2.3", "172.31.0.1", "192.168.1.1", "100.64.0.1", "169.254.1.1"];
   near.push("::1", "fd00::1", "fe80::1%eth0", "::ffff:10.0.0.1");
