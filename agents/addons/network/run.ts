@@ -147,12 +147,12 @@ class PodNetwork implements RunningPodNetwork {
     const { client, encryption, host, nodeName } = this.#config;
     const foreign = await host.writeConfig(cniConfig);
     if (foreign !== null) {
+      const isReplaced = this.ranges.length > 0;
       this.ranges = [];
       if (foreign !== this.#foreign) {
         await withdrawProxyAddress(client, nodeName);
-        const [level, note] = encryption === undefined
-          ? ["info", ""] as const
-          : ["warn", ", which isn't encrypted"] as const;
+        const note = encryption === undefined ? "" : ", which isn't encrypted";
+        const level = isReplaced || encryption !== undefined ? "warn" : "info";
         this.#config.log(level, `pods use the network of ${foreign}${note}`);
         this.#foreign = foreign;
       }

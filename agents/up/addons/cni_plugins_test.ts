@@ -48,12 +48,13 @@ Deno.test("plugins that were not checked are not ok", async () => {
   assert.equal((await check()).state, "skipped");
 });
 
-Deno.test("the networks of podman and nerdctl, and a loopback, are not pod networks", async () => {
+Deno.test("the networks of podman, nerdctl and CRI-O, and a loopback, are not pod networks", async () => {
   using directory = temporaryDirectory();
   const add = (name: string, network: object) =>
     write(join(directory.path, name), JSON.stringify(network));
   add("87-podman-bridge.conflist", { plugins: [{ type: "bridge", bridge: "cni-podman0" }] });
   add("nerdctl-own.conflist", { nerdctlID: "1", plugins: [{ type: "bridge", bridge: "br-1" }] });
+  add("100-crio-bridge.conflist", { name: "crio", plugins: [{ type: "bridge", bridge: "cni0" }] });
   add("99-loopback.conf", { type: "loopback" });
   assert.equal(await foreignConfig(directory.path), null);
   add("90-other.conflist", { plugins: [{ type: "bridge", bridge: "cni0" }] });
