@@ -16,7 +16,7 @@ systemTest(
       const logind = new Logind(join(directory, "logind.conf.d"));
       assert.equal(await logind.longestDelayMillis(), 5_000);
       await logind.extendDelay(30_500);
-      const written = await Deno.readTextFile(join(directory, "logind.conf.d/99-kubelet.conf"));
+      const written = await Deno.readTextFile(join(directory, "logind.conf.d/zz-balsa.conf"));
       assert.match(written, /^#.*\n\[Login\]\nInhibitDelayMaxSec=31\n$/);
       await logind.removeDelay();
       assert.deepEqual([...Deno.readDirSync(directory)], []);

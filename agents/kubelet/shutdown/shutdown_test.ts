@@ -189,3 +189,26 @@ Deno.test("a pod that can't be stopped before a shutdown is reported once", asyn
   assert.deepEqual(warnings, [message]);
   await node.stop();
 });
+
+Deno.test("a shutdown is delayed even if the machine keeps a lower limit", async () => {
+  const clock = new ManualClock();
+  const machine = new Machine();
+  machine.extendDelay = () => Promise.resolve();
+  const warnings: string[] = [];
+  const node = new NodeShutdown({
+    periods: [{ priority: 0, seconds: 60 }],
+    manager: machine,
+    clock,
+    pods: () => [],
+    evict: () => {},
+    unmount: () => Promise.resolve(),
+    onChange: () => {},
+    warn: (_, error) => void warnings.push(error.message),
+  });
+  node.start();
+  await clock.advance(120_000);
+  assert.equal(machine.locks, 1);
+  assert.equal(warnings.length, 1);
+  assert.match(warnings[0], /waits for 5 s at most, and pods have 60 s/);
+  await node.stop();
+});
