@@ -53,6 +53,13 @@ pairTest("a member that is not available gets no write", async ({ first, second,
   assert.deepEqual([first.revision, second.revision], [1, 2]);
 });
 
+pairTest("a write that a learner rejects goes to the next member", async (pair) => {
+  const store = await pair.open();
+  pair.first.isLearner = true;
+  assert.equal((await store.put(PUT)).kind, "put");
+  assert.deepEqual([pair.first.revision, pair.second.revision], [1, 2]);
+});
+
 pairTest("a client does not begin with a member that has no leader", async ({ first, open }) => {
   first.loseLeader();
   hang(first);
