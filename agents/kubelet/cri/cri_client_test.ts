@@ -22,6 +22,7 @@ async function connect(responses: Readonly<Record<string, object>>) {
   const stop = serveBytes(socket, (path, bytes) => {
     const method = path.split("/")[2];
     requests.push({ method, bytes });
+    if (responses[method] instanceof Error) return Promise.reject(responses[method]);
     const name = method in responses ? `${method}Response` : "Empty";
     return Promise.resolve(codec.encode(name, responses[method] ?? {}));
   });
@@ -61,6 +62,12 @@ Deno.test("requests have the user's name of each image and the pod's namespace, 
   assert.deepEqual(cri.sent("CreateContainer", 2, 7, 9, 1), ["sha256:1"]);
   // sandbox_config.metadata.namespace
   assert.deepEqual(cri.sent("PullImage", 3, 1, 3), ["default", "default"]);
+});
+
+Deno.test("a runtime that responds with Unavailable is not reported as stopped", async () => {
+  const refusal = Object.assign(new Error("dial unix /run/stargz.sock"), { code: 14 });
+  await using cri = await connect({ ListImages: refusal });
+  await assert.rejects(cri.runtime.listImages(), { message: refusal.message });
 });
 
 Deno.test("only RuntimeReady and NetworkReady decide whether the runtime can run pods", async () => {
