@@ -95,6 +95,11 @@ function placeOf(registry: string): string {
   return rest === "" ? host : `${host}/${rest}`;
 }
 
+/** The host of a mirror's URL, as written: `URL` drops a default port, and the runtimes don't. */
+export function hostOf(endpoint: string): string {
+  return endpoint.replace(/^\w+:\/\//, "").split("/")[0];
+}
+
 /** With its registry, without tag and digest. */
 export function fullName(image: string): string {
   const bare = image.replace(/@.*$/, "").replace(/:[^/:]*$/, "");

@@ -6,6 +6,7 @@ import { temporaryDirectory } from "../../package/files.ts";
 import type { FoundRuntime } from "../../kubelet/runtime_port.ts";
 import { openProviders } from "../../kubelet/images/settings/credential_providers.ts";
 import { importImages, skippedFiles } from "../../kubelet/images/settings/import_images.ts";
+import { planCrioRegistries } from "../../kubelet/images/settings/plan_crio_registries.ts";
 import {
   loginsFor,
   planHostsFiles,
@@ -61,6 +62,40 @@ configs:
   assert.match(files.get("a.example")!, /cache"\]\n.*\noverride_path = true/);
   assert.doesNotMatch(files.get("b.example")!, /override_path/);
   assert.deepEqual(loginsFor(registries, "nginx", "containerd").map((it) => it.username), ["host"]);
+});
+
+Deno.test("default ports, repeated mirrors and this machine are read as in k3s", async () => {
+  using directory = temporaryDirectory();
+  const path = join(directory.path, "registries.yaml");
+  await Deno.writeTextFile(
+    path,
+    `mirrors:
+  a.example: {endpoint: ["https://m.example:443", "m.example:443", "https://n.example:443"]}
+  b.example: {endpoint: ["localhost:5000", "localhost:443", "127.0.0.1:5001"]}
+  "localhost:5000": {}
+configs:
+  "m.example:443": {auth: {username: m, password: p}, tls: {insecure_skip_verify: true}}
+  n.example: {tls: {insecure_skip_verify: true}}
+  "127.0.0.1:5001": {tls: {insecure_skip_verify: true}}`,
+  );
+  const registries = await readRegistries(path);
+  const files = planHostsFiles(registries);
+  const urlsOf = (name: string) => files.get(name)!.match(/https?:[^"]+/g);
+  assert.deepEqual(urlsOf("a.example")!.slice(1), [
+    "https://m.example:443",
+    "https://n.example:443",
+  ]);
+  assert.equal(files.get("a.example")!.match(/skip_verify/g)?.length, 2);
+  assert.deepEqual(loginsFor(registries, "a.example/app", "containerd"), [
+    { username: "m", password: "p", serverAddress: "https://m.example:443" },
+  ]);
+  assert.deepEqual(Object.keys(planCrioRegistries(registries).mirrorLogins), ["m.example:443"]);
+  assert.deepEqual(urlsOf("b.example")!.slice(1), [
+    "http://localhost:5000",
+    "https://localhost:443",
+    "https://127.0.0.1:5001",
+  ]);
+  assert.deepEqual(urlsOf("localhost:5000"), ["http://localhost:5000"]);
 });
 
 Deno.test("the mirror * applies to other registries, and stray fields get a warning", async () => {

@@ -3,6 +3,7 @@
  * Source: containers-registries.conf(5), containers-certs.d(5), containers-auth.json(5).
  */
 import { StartupError } from "../../../machine/startup_error.ts";
+import { hostOf } from "../credentials.ts";
 import type { Registries } from "./registries.ts";
 
 /** CRI-O recognises a file in a host's directory by its extension. */
@@ -59,9 +60,9 @@ export function planCrioRegistries({ configs, mirrors }: Registries): CrioRegist
   };
 }
 
-function parseMirror(endpoint: string): URL {
-  const url = new URL(endpoint);
-  if (/^\/(v2\/?)?$/.test(url.pathname)) return url;
+function parseMirror(endpoint: string): Pick<URL, "host" | "protocol"> {
+  const { pathname, protocol } = new URL(endpoint);
+  if (/^\/(v2\/?)?$/.test(pathname)) return { host: hostOf(endpoint), protocol };
   throw new StartupError(
     `--private-registry: the mirror ${endpoint} has a path, which is not supported with CRI-O`,
     "configure that registry in /etc/containers/registries.conf.d instead",
