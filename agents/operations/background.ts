@@ -1,6 +1,6 @@
 /** The operations that run in the process of a server or an agent. */
 import { systemClock } from "../machine/clock.ts";
-import { serviceUnit } from "../machine/service_manager.ts";
+import { serviceUnit, takeNotifySocket } from "../machine/service_manager.ts";
 import type { Operation } from "../up/progress.ts";
 import type { SnapshotPolicy } from "./snapshots/schedule.ts";
 import type { Problem } from "../api/diagnose.ts";
@@ -27,6 +27,7 @@ export function scheduledSnapshots(
 
 /** Errors: rejects with StartupError if `balsa upgrade` of a too old release starts this service. */
 export async function checkUpgradeStep(role: "server" | "agent", dataDir: string): Promise<void> {
+  takeNotifySocket();
   if (serviceUnit() !== `balsa-${role}`) return;
   const { checkStep } = await import("./upgrade/local_service.ts");
   await checkStep(dataDir);
