@@ -107,7 +107,7 @@ async function addManifest(
   return { mediaType: `${type}.manifest.v1+json`, ...manifest, annotations };
 }
 
-async function addBlob(
+export async function addBlob(
   layout: string,
   content: Uint8Array<ArrayBuffer> | object,
 ): Promise<StoredBlob> {

@@ -8,7 +8,7 @@ import { runProgram } from "../../../machine/program.ts";
 export interface ArchivedImage {
   readonly name: string;
   /** Its entry in the `index.json` of an OCI layout, or its position in Docker's `manifest.json`. */
-  readonly source: object | number;
+  readonly source: { readonly digest: string } | number;
 }
 
 /** Errors: rejects if it has none. */
@@ -38,7 +38,9 @@ function dockerImages(entries: readonly { RepoTags?: string[] | null }[]): Archi
   );
 }
 
-function layoutImages(entries: readonly { annotations?: Record<string, string> }[]) {
+function layoutImages(
+  entries: readonly { digest: string; annotations?: Record<string, string> }[],
+) {
   return entries.flatMap(({ annotations = {}, ...source }): ArchivedImage[] => {
     const name = annotations["io.containerd.image.name"];
     if (name !== undefined) return [{ name, source }];

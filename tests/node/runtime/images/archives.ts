@@ -1,7 +1,8 @@
 /** Archives of images, as the usual programs write them. */
 import { join } from "node:path";
+import { ARCHITECTURE } from "../../../../agents/machine/platform.ts";
 import { run } from "../../../system/runtime/directory.ts";
-import { makeTestImages, writeImages } from "../../../system/runtime/image.ts";
+import { addBlob, makeTestImages, writeImages } from "../../../system/runtime/image.ts";
 
 const [NAME, TAG] = ["io.containerd.image.name", "org.opencontainers.image.ref.name"];
 
@@ -11,6 +12,7 @@ export const ARCHIVED = {
   "ctr.tar": ["docker.io/library/first:1", "docker.io/library/second:1"],
   "podman.tar": ["registry.example/third:1"],
   "docker:24.tar": ["fourth:1", "registry.example/fifth:1"],
+  "docker:29.tar": ["docker.io/library/seventh:1"],
   "k3s.tar.zst": ["registry.example/sixth:1"],
 } as const;
 
@@ -22,8 +24,13 @@ interface Entry {
 /**
  * Writes the files of `ARCHIVED` to `target`.
  * @param directory gets new subdirectories
+ * @returns the output of an image, by a name with its digest
  */
-export async function writeArchives(directory: string, target: string): Promise<void> {
+export async function writeArchives(
+  directory: string,
+  target: string,
+): Promise<Record<string, string>> {
+  const byDigest: Record<string, string> = {};
   const [{ layers }] = await makeTestImages(directory);
   await Deno.mkdir(target, { recursive: true });
   for (const [file, names] of Object.entries(ARCHIVED)) {
@@ -33,11 +40,28 @@ export async function writeArchives(directory: string, target: string): Promise<
     for (const entry of index.manifests as Entry[]) {
       const name = entry.annotations[NAME];
       entry.annotations = file === "podman.tar" ? { [TAG]: name } : { [NAME]: name, [TAG]: "1" };
+      if (file === "ctr.tar") byDigest[`${name}@${entry.digest}`] = name;
+    }
+    if (file === "docker:29.tar") {
+      index.manifests = [await addPlatforms(layout, index.manifests[0])];
     }
     Deno.writeTextFileSync(join(layout, "index.json"), JSON.stringify(index));
-    if (file.startsWith("docker")) convertToDocker(layout, index.manifests);
+    if (file === "docker:24.tar") convertToDocker(layout, index.manifests);
     await run("tar", ["-C", layout, "--auto-compress", "-cf", join(target, file), "."]);
   }
+  return byDigest;
+}
+
+/** With containerd's store, Docker saves an index of all platforms, and the content of one. */
+async function addPlatforms(layout: string, { annotations, ...own }: Entry): Promise<object> {
+  const mediaType = "application/vnd.oci.image.index.v1+json";
+  const absent = { ...own, digest: `sha256:${"0".repeat(64)}` };
+  const manifests = [ARCHITECTURE, "386", "arm"].map((architecture, at) => ({
+    ...at === 0 ? own : absent,
+    platform: { os: "linux", architecture },
+  }));
+  const blob = await addBlob(layout, { schemaVersion: 2, mediaType, manifests });
+  return { mediaType, ...blob, annotations };
 }
 
 function convertToDocker(layout: string, entries: readonly Entry[]): void {
