@@ -49,7 +49,7 @@ export class PerformContexts {
       signal: new AbortController().signal,
       pullQueue: this.#pullQueue,
       pullRecords: this.#parts.pullRecords,
-      nodeLogins: this.#config.images?.logins,
+      nodeImages: this.#config.images,
       runtimeHandler: (target) => api.runtimeHandlerOf(target),
       idsOf: (target) => userNamespaces.of(target, () => api.runtimeHandlerOf(target)),
       lookup: api.lookupFor(pod),

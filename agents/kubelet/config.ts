@@ -18,6 +18,8 @@ export interface NodeImages {
   readonly kept: readonly string[];
   /** The node's own logins for an image, which all pods can use. */
   readonly logins: (image: string) => Promise<readonly ImageCredentials[]>;
+  /** The runtime's sandbox image; "" = unknown. */
+  readonly sandbox: () => Promise<string>;
 }
 
 export interface KubeletConfig extends Pick<VolumeContext, "mountForFiles"> {

@@ -5,13 +5,14 @@ import type { EventRecorder } from "../runtime/events.ts";
 import type { EnvironmentContext } from "./container_config/environment.ts";
 import type { MemoryControl } from "./cgroups/memory_control.ts";
 import type { PodCgroups } from "./cgroups/pod_cgroups.ts";
+import type { NodeImages } from "./config.ts";
 import type { DeviceClaims } from "./devices/device_claims.ts";
 import type { DevicePlugins } from "./devices/device_plugins.ts";
 import type { KeyedQueue } from "./keyed_queue.ts";
 import type { PullRecords } from "./images/pull_records.ts";
 import type { Observed, PodMemory } from "./pod_state.ts";
 import type { DnsDefaults } from "./container_config/dns_config.ts";
-import type { ContainerRuntime, ImageCredentials } from "./runtime_port.ts";
+import type { ContainerRuntime } from "./runtime_port.ts";
 import type { IdRange } from "./user_namespaces/id_ranges.ts";
 import type { StartSlots } from "./start_slots.ts";
 import type { VolumeContext } from "./volumes/contract.ts";
@@ -35,8 +36,7 @@ export interface PerformContext extends VolumeContext, EnvironmentContext {
   readonly deletePod: (pod: Pod) => Promise<void>;
   readonly pullQueue: KeyedQueue;
   readonly pullRecords: PullRecords;
-  /** The node's own logins for an image. */
-  readonly nodeLogins?: (image: string) => Promise<readonly ImageCredentials[]>;
+  readonly nodeImages?: NodeImages;
   /**
    * Name of the pod's runtime class in the runtime's own configuration; rejects if it's missing.
    */

@@ -5,6 +5,7 @@ import type { Clock } from "../../machine/clock.ts";
 import { type Log, messageOf } from "../../machine/log.ts";
 import { StartupError } from "../../machine/startup_error.ts";
 import type { FoundRuntime } from "../../kubelet/runtime_port.ts";
+import { readSandboxImage } from "../../kubelet/images/settings/containerd_config.ts";
 import { importImages } from "../../kubelet/images/settings/import_images.ts";
 import {
   applyRegistries,
@@ -29,7 +30,11 @@ export async function openNodeImages(
   const configured = await openRegistries(flags.privateRegistry, found, context);
   const kept = flags.imageDir === null ? [] : await importImages(flags.imageDir, found, context);
   if (kept.length > 0) context.print(`images of ${flags.imageDir}: ${kept.length}`);
-  return { kept, logins: async (image) => [...configured(image), ...await provided(image)] };
+  return {
+    kept,
+    logins: async (image) => [...configured(image), ...await provided(image)],
+    sandbox: () => readSandboxImage(found),
+  };
 }
 
 async function openPlugins(flags: ImageFlags, context: Context): Promise<NodeImages["logins"]> {

@@ -2,6 +2,7 @@
 import assert from "node:assert/strict";
 import { dirname, join } from "node:path";
 import { issueCertificate, makeAuthority } from "../../../agents/apiserver/auth/certificates.ts";
+import { connectCri } from "../../../agents/kubelet/cri/cri_client.ts";
 import { write } from "../../../agents/package/files.ts";
 import { balsaInside, startBalsa } from "../../system/cluster.ts";
 import { hostsDirectoryOf, withCtr } from "../../system/containerd.ts";
@@ -26,7 +27,9 @@ const CRIO_DIRECTORIES = ["/etc/containers", "/run/containers"];
 const API_VERSION = "credentialprovider.kubelet.k8s.io/v1";
 
 const FILES = {
-  "registries.yaml": `mirrors: {docker.io: {endpoint: ["https://${MIRROR}"]}}
+  "registries.yaml": `mirrors:
+  docker.io: {endpoint: ["https://${MIRROR}"]}
+  localhost: {endpoint: ["https://${MIRROR}"]}
 configs:
   "${MIRROR}": {auth: {username: user, password: word}, tls: {ca_file: ca.crt}}
   "${PRIVATE}": {tls: {ca_file: ca.crt}}`,
@@ -41,7 +44,7 @@ echo '{"apiVersion": "${API_VERSION}", "kind": "CredentialProviderResponse",
   "images/cut.tar.zst": "not compressed",
 };
 
-async function startRegistry(directory: string, image: TestImage) {
+async function startRegistry(directory: string, images: readonly TestImage[]) {
   const validity = { nowMillis: Date.now(), lifetimeMillis: 86_400_000 };
   const ca = await makeAuthority({ commonName: "ca", ...validity });
   const { certificate, key } = await issueCertificate(ca, {
@@ -53,7 +56,7 @@ async function startRegistry(directory: string, image: TestImage) {
   const [program, ...args] = [
     ...[...inside("node"), ...OFFLINE_DENO],
     join(import.meta.dirname!, "../../system/runtime/registry_program.ts"),
-    ...[await writeImages(directory, [image]), directory, "user:word", "5000", "5001"],
+    ...[await writeImages(directory, images), directory, "user:word", "5000", "5001"],
   ];
   return new Deno.Command(program, { args }).spawn();
 }
@@ -72,19 +75,19 @@ systemTest(
       const at = (name: string) => join(dataDir, name);
       for (const [name, text] of Object.entries(FILES)) write(at(name), text);
       await Deno.chmod(at("plugin"), 0o755);
-      const [{ layers }] = await makeTestImages(dataDir);
-      await writeArchives(dataDir, at("images"));
+      const [pause] = await makeTestImages(dataDir);
+      const pulled = { name: "pulled", layers: pause.layers, config: { Cmd: ["echo", "pulled"] } };
+      const byDigest = await writeArchives(dataDir, at("images"));
+      // The sandbox image comes from the mirror too.
+      const cri = connectCri(runtime.socketPath, "test");
+      await cri.removeImage(pause.name).finally(() => cri.close());
       await using cleanup = new AsyncDisposableStack();
       const directories = runtime.name === "cri-o"
         ? CRIO_DIRECTORIES
         : [hostsDirectoryOf(dirname(runtime.socketPath))];
       for (const path of directories) await cover(path, cleanup);
       cleanup.adopt(
-        await startRegistry(dataDir, {
-          name: "pulled",
-          layers,
-          config: { Cmd: ["echo", "pulled"] },
-        }),
+        await startRegistry(dataDir, [pulled, pause]),
         (it) => endProcess(it, "SIGKILL"),
       );
 
@@ -104,7 +107,7 @@ systemTest(
       await agent.shows(/failed to import images.*cut\.tar\.zst.*zstd: /);
 
       const kubectl = kubectlOn("node", at("server/kubeconfig"));
-      const images = Object.entries(IMAGES);
+      const images = Object.entries({ ...IMAGES, ...byDigest });
       for (const [index, [image]] of images.entries()) {
         await kubectl(`run p${index} --image=${image} --restart=Never`);
       }
@@ -116,7 +119,7 @@ systemTest(
 
       const listFiles = async () =>
         (await run("find", [directories[0], "!", "-type", "d"])).split("\n").filter(Boolean);
-      assert.equal((await listFiles()).length, 3);
+      assert.equal((await listFiles()).length, runtime.name === "cri-o" ? 3 : 4);
       await agent.stop();
       const cleaned = await balsaInside(inside("node"), "cleanup", "--data-dir", at("agent"));
       assert.equal(cleaned.code, 0, cleaned.stderr);

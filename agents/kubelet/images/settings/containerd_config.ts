@@ -3,6 +3,7 @@ import { resolve } from "node:path";
 import { messageOf } from "../../../machine/log.ts";
 import { mustRun } from "../../../machine/program.ts";
 import { StartupError } from "../../../machine/startup_error.ts";
+import type { FoundRuntime } from "../../runtime_port.ts";
 import { findListener, readProcess } from "./runtime_process.ts";
 
 export const IMAGES_PLUGIN = "plugins.'io.containerd.cri.v1.images'";
@@ -30,6 +31,12 @@ export async function readContainerdImages(socket: string): Promise<ContainerdIm
       "run this as root on containerd's machine, and check that containerd config dump works",
     );
   }
+}
+
+/** @returns "" if the runtime does not name it */
+export async function readSandboxImage({ path, runtime }: FoundRuntime): Promise<string> {
+  return await runtime.sandboxImage?.() ??
+    await readContainerdImages(path).then(({ sandboxImage }) => sandboxImage, () => "");
 }
 
 /** PURE. containerd writes each value on one line, below the header of its table. */

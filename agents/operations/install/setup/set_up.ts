@@ -12,7 +12,7 @@ import { readKubeconfig } from "../../../up/processes/component.ts";
 import { sleep, systemClock } from "../../../machine/clock.ts";
 import { StartupError } from "../../../machine/startup_error.ts";
 import { connectRuntime, recordedSocket, usualSocket } from "../../../up/node/container_runtime.ts";
-import { readContainerdImages } from "../../../kubelet/images/settings/containerd_config.ts";
+import { readSandboxImage } from "../../../kubelet/images/settings/containerd_config.ts";
 import { skippedFiles } from "../../../kubelet/images/settings/import_images.ts";
 import { readRegistries } from "../../../kubelet/images/settings/registries.ts";
 import { checkRegistries } from "../../../kubelet/images/settings/runtime_registries.ts";
@@ -236,9 +236,7 @@ async function checkRuntime(
     if (privateRegistry !== null) {
       await checkRegistries(await readRegistries(privateRegistry), found, root);
     }
-    const image = await runtime.sandboxImage?.() ??
-      await readContainerdImages(socket).then(({ sandboxImage }) => sandboxImage, () => "");
-    return image || USUAL_SANDBOX_IMAGE;
+    return await readSandboxImage(found) || USUAL_SANDBOX_IMAGE;
   } finally {
     runtime.close();
   }
