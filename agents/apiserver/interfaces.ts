@@ -50,8 +50,13 @@ export interface KubeletPort {
   serverMetrics?(pod: KubeObject, port: number): string | null;
   exec(request: KubeletRequest, streams: ExecStreams): Promise<ExecOutcome>;
   attach(request: KubeletRequest, streams: ExecStreams): Promise<ExecOutcome>;
-  /** Opens a connection to one port of a pod. */
+  /** Opens a connection to one port of a pod's localhost. */
   portForward(request: KubeletRequest, port: number): Promise<ByteDuplex>;
+  /**
+   * Opens a connection from a pod's node to the pod's address.
+   * @returns null if its kubelet can't, as upstream's
+   */
+  connectPod?(request: KubeletRequest, port: number): Promise<ByteDuplex | null>;
   /**
    * Opens a SPDY port-forward session, to which a client's whole session is relayed.
    * @returns null if `portForward` must open each connection

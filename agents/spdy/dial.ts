@@ -1,7 +1,7 @@
 /**
  * A SPDY/3.1 connection to an HTTP server that switches protocols, such as a runtime's streaming
  * server. Redirects are not followed.
- * Errors: rejects with the server's response if it does not switch.
+ * Errors: rejects with the server's response if it does not switch; the `cause` is its status.
  */
 import type { Socket } from "node:net";
 import type { TlsClient } from "../../store/base/tls/client.ts";
@@ -64,7 +64,8 @@ export function dialSpdy(url: string, protocol: string, options: DialOptions = {
       response.on("data", (chunk: Uint8Array) => text += new TextDecoder().decode(chunk));
       response.on("end", () => {
         const said = text.trim().slice(0, REFUSAL_LIMIT);
-        reject(new Error(`the ${peer} rejected the stream (${response.statusCode}): ${said}`));
+        const cause = response.statusCode;
+        reject(new Error(`the ${peer} rejected the stream (${cause}): ${said}`, { cause }));
       });
     });
     opening.on("timeout", () => opening.destroy(new Error(`the ${peer} did not respond in time`)));

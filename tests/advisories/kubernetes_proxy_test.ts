@@ -45,7 +45,7 @@ function sceneTest(name: string, run: (scene: Scene) => Promise<void>, allowsLoo
     const trust = { ca: ca.certificate, addressTypes: ["InternalIP"] };
     const remote = new RemoteKubelets(trust, admin, allowsLoopback ? () => true : undefined);
     kubelets.logs = (...all) => remote.logs(...all);
-    kubelets.portForward = (...all) => remote.portForward(...all);
+    kubelets.connectPod = (...all) => remote.connectPod(...all);
     kubelets.connect = (...all) => remote.connect(...all);
     const backend = await startBackend(api);
     try {
@@ -196,7 +196,7 @@ sceneTest(
     assert.deepEqual([log.status, locationOf(log)], [500, false]);
     const stream = await api.ask("GET", `${PODS}/p/proxy/`);
     assert.deepEqual([stream.status, locationOf(stream)], [503, false]);
-    assert.deepEqual(paths, ["/containerLogs/default/p/c", "/portForward/default/p"]);
+    assert.deepEqual(paths, ["/containerLogs/default/p/c", "/podAddress/default/p"]);
   },
 );
 

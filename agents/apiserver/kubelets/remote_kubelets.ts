@@ -98,8 +98,17 @@ export class RemoteKubelets implements KubeletPort {
     return openPort(await this.portLink(request), port);
   }
 
-  async portLink(request: KubeletRequest): Promise<Link> {
-    return await dialPorts(this.#url(request, "portForward", "").href, this.#dial);
+  async connectPod(request: KubeletRequest, port: number): Promise<ByteDuplex | null> {
+    try {
+      return openPort(await this.portLink(request, "podAddress"), port);
+    } catch (error) {
+      if ((error as Error).cause === 404) return null;
+      throw error;
+    }
+  }
+
+  async portLink(request: KubeletRequest, verb = "portForward"): Promise<Link> {
+    return await dialPorts(this.#url(request, verb, "").href, this.#dial);
   }
 
   async connect(nodeName: string, node: KubeObject | null, port?: number): Promise<Duplex> {
@@ -202,6 +211,7 @@ export function joinKubelets(local: KubeletPort | undefined, remote: KubeletPort
     exec: async (request, streams) => await of(request).exec(request, streams),
     attach: async (request, streams) => await of(request).attach(request, streams),
     portForward: async (request, port) => await of(request).portForward(request, port),
+    connectPod: async (request, port) => await of(request).connectPod?.(request, port) ?? null,
     portLink: async (request) => await of(request).portLink?.(request) ?? null,
     resourceMetrics: async (nodeName, node) =>
       await local?.resourceMetrics?.(nodeName, node) ??

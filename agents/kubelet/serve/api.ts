@@ -189,7 +189,9 @@ async function openSession(
 ): Promise<void> {
   const { path } = lineOf(request);
   await admit(request, path);
-  const isForward = path[0] === "portForward";
+  // Balsa's own, for `pods/proxy`: the protocol of port-forward, but not to the pod's localhost.
+  const isToAddress = path[0] === "podAddress" && kubelet().server.connectPod !== undefined;
+  const isForward = path[0] === "portForward" || isToAddress;
   if (!isForward && path[0] !== "exec" && path[0] !== "attach") throw notFound();
   const target = podRequest(kubelet(), request);
   const protocol = isForward ? PORT_FORWARD_PROTOCOL : EXEC_SPDY_PROTOCOL;
@@ -210,9 +212,10 @@ async function openSession(
   const { server } = kubelet();
   if (isForward) {
     const { name = "", uid = "" } = target.pod.metadata;
-    const connect = (port: number) => server.portForward(target, port);
+    const connect = (port: number) =>
+      isToAddress ? server.connectPod!(target, port) : server.portForward(target, port);
     const options = { link, pod: { name, uid }, connect, after };
-    return await forwardPorts(server.portLink?.(target), options);
+    return await forwardPorts(isToAddress ? undefined : server.portLink?.(target), options);
   }
   const session = await openSpdyExec({ link, wanted, after });
   const query = queryFor(target.query, wanted);

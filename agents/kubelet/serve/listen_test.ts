@@ -189,6 +189,7 @@ Deno.test("exec forwards input, output and exit code", () =>
 
 Deno.test("port-forward connects through the kubelet, and reports a closed port", () =>
   withKubelet(async ({ kubelets, node }) => {
+    assert.equal(await kubelets.connectPod(about(node), 80), null, "it has no such path");
     const open = await kubelets.portForward(about(node), 80);
     const echoed = textOf(open.readable);
     await streamOf("there ", "and back").pipeTo(open.writable);

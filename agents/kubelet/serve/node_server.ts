@@ -65,6 +65,8 @@ export interface NodeServer {
   exec(request: PodRequest, streams: ExecStreams): Promise<ExecOutcome>;
   attach(request: PodRequest, streams: ExecStreams): Promise<ExecOutcome>;
   portForward(request: PodRequest, port: number): Promise<ByteDuplex>;
+  /** Connects from the node to the pod's address; absent on a simulated node. */
+  connectPod?(request: PodRequest, port: number): Promise<ByteDuplex>;
   /** A port-forward session of the runtime; absent on a simulated node. */
   portLink?(request: PodRequest): Promise<Link>;
 }

@@ -3,10 +3,12 @@
  * The API server has authorized the request; errors are worded for its client.
  */
 import { join } from "node:path";
+import { withFamilyFirst } from "../../api/ip.ts";
+import { mainAddressesOf } from "../../api/kinds/core/node_addresses.ts";
 import type { KubeObject } from "../../api/meta.ts";
 import { badRequest } from "../../api/status.ts";
 import { queryFlag } from "../../api/text/query_flag.ts";
-import type { Pod } from "../../api/types.ts";
+import type { Node, Pod } from "../../api/types.ts";
 import { runSession } from "../../spdy/client_sessions.ts";
 import { dialPorts, openPort } from "../../spdy/port_client.ts";
 import type { Link } from "../../spdy/session.ts";
@@ -17,6 +19,7 @@ import { type Observed, runsOf } from "../pod_state.ts";
 import { containerLogPath, podLogDirectory } from "../container_config/runtime_config.ts";
 import type { Container, ContainerRuntime } from "../runtime_port.ts";
 import { statusesOf } from "../status/container_status.ts";
+import { connectAddress } from "./connect_address.ts";
 import { readMachineState } from "./machine_state.ts";
 import type {
   ContainerState,
@@ -173,6 +176,19 @@ export class KubeletServer implements NodeServer {
   /** Opens a connection to one port of the pod. */
   async portForward(request: PodRequest, port: number): Promise<ByteDuplex> {
     return openPort(await this.portLink(request, port), port);
+  }
+
+  /** Takes the address from the runtime, since users might be able to write a pod's status. */
+  async connectPod({ pod }: PodRequest, port: number): Promise<ByteDuplex> {
+    const sandbox = this.#options.observe(pod).sandboxes.find((one) => one.ready);
+    const ofNode = mainAddressesOf(this.#options.node() as Node);
+    const [address] = pod.spec.hostNetwork
+      ? ofNode
+      : withFamilyFirst(sandbox?.ips ?? [], ofNode[0]);
+    if (sandbox === undefined || address === undefined) {
+      throw new Error(`pod "${pod.metadata.name}" has no running sandbox with an address`);
+    }
+    return await connectAddress(address, port);
   }
 
   /** @param port the only one that will be used, if that is known */

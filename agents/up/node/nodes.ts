@@ -264,6 +264,10 @@ export class KubeletDirectory implements KubeletPort {
     return this.#with(request, (server, target) => server.portForward(target, port));
   }
 
+  connectPod(request: KubeletRequest, port: number): Promise<ByteDuplex> {
+    return this.#with(request, (server, target) => server.connectPod(target, port));
+  }
+
   portLink(request: KubeletRequest): Promise<Link> {
     return this.#with(request, (server, target) => server.portLink(target));
   }

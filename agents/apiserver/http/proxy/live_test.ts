@@ -67,7 +67,8 @@ async function withPod(run: (live: Live) => Promise<void>): Promise<void> {
     logs: none,
     exec: none,
     attach: none,
-    portForward: (_request, port) => Deno.connect({ port: ports[port === 443 ? 1 : 0] }),
+    portForward: none,
+    connectPod: (_request, port) => Deno.connect({ port: ports[port === 443 ? 1 : 0] }),
   };
   const api = await startRealApi({ port: 0, startMillis: Date.now(), kubelets });
   const { ca, admin } = api.server.pki;

@@ -31,7 +31,8 @@ function webServer(requests: string[]): KubeletPort {
     logs: none,
     exec: none,
     attach: none,
-    portForward(request, port): Promise<ByteDuplex> {
+    portForward: none,
+    connectPod(request, port): Promise<ByteDuplex> {
       if (port === 1) return Promise.reject(new Error("connection refused"));
       const { readable, writable } = new TransformStream<Uint8Array, Uint8Array>();
       const response = writable.getWriter();
@@ -174,6 +175,22 @@ Deno.test("proxy: a node's proxy reaches its kubelet, with permission", async ()
     const user = { name: "ann", groups: ["system:authenticated"] };
     const refused = await api.ask("GET", "/api/v1/nodes/n1/proxy/pods", undefined, { user });
     assert.equal(refused.status, 403);
+  } finally {
+    await api.close();
+  }
+});
+
+Deno.test("proxy: without a kubelet that relays, the server connects to no loopback address", async () => {
+  const api = await startRealApi({
+    kubelets: { ...webServer([]), connectPod: () => Promise.resolve(null) },
+  });
+  try {
+    const pod = podNamed("p");
+    await api.ask("POST", PODS, { ...pod, spec: { ...pod.spec, nodeName: "n1" } });
+    assert.match((await api.ask("GET", `${PODS}/p/proxy/`)).json.message, /pod p has no address/);
+    const { json } = await api.ask("GET", `${PODS}/p`);
+    await api.ask("PUT", `${PODS}/p/status`, { ...json, status: { podIP: "127.0.0.1" } });
+    assert.match((await api.ask("GET", `${PODS}/p/proxy/`)).json.message, /address not allowed/);
   } finally {
     await api.close();
   }
