@@ -19,6 +19,9 @@ export const command = defineCommand({
     ...servingProblems(flags),
     ...shutdownProblems(flags),
     ...limitProblems(flags),
+    ...(flags.networkPolicy === "none" && flags.networkPolicyKubeconfig !== null
+      ? ["--network-policy-kubeconfig has no effect with --network-policy none; leave out one"]
+      : []),
     ...(flags.bootstrapKubeconfig !== null && flags.kubeconfig === null
       ? ["--bootstrap-kubeconfig needs --kubeconfig, the file to write"]
       : []),

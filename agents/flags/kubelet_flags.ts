@@ -78,7 +78,8 @@ export const KUBELET_FLAGS = {
   "client-ca-file": [file, "", "CA file for client certificates (default: the kubeconfig's)"],
   "cluster-dns": [list(address), "", "IP addresses of the cluster's DNS servers, for pods"],
   "cluster-domain": [name, "cluster.local", "DNS domain of Services, for pods"],
-  "network-policy-kubeconfig": [file, "", "kubeconfig that may list pods, namespaces and NetworkPolicies of the whole cluster; with it this node enforces NetworkPolicies"],
+  "network-policy": [choice(["auto", "none"]), "auto", "enforcement of NetworkPolicies: auto = nftables, on Balsa's pod network or with --network-policy-kubeconfig; none = left to another program"],
+  "network-policy-kubeconfig": [file, "", "kubeconfig that may list and watch pods, namespaces, nodes and NetworkPolicies of the whole cluster (default: the node's account)"],
   ...NETWORK_FLAGS,
 } as const satisfies FlagTable;
 

@@ -52,7 +52,7 @@ export const CLUSTER_FLAGS = {
   "root-dir": [optional(path), "", `directory of the kubelet: volumes and plugins of pods ${ROOT_DEFAULT}`],
   "oom-score-adj": [oomScore, usualOomScore, "oom_score_adj of this process if this machine runs pods; when memory runs out, the kernel kills those with higher values first"],
   ...NETWORK_FLAGS,
-  "network-policy": [networkPolicy, "auto", "enforcement of NetworkPolicies: auto = nftables, if this machine runs pods and nft works; none = left to another network plugin"],
+  "network-policy": [networkPolicy, "auto", "enforcement of NetworkPolicies: auto = nftables, if this machine runs pods; none = left to another network plugin"],
   "cluster-cidr": [addressRanges, "10.42.0.0/16", "IP range for pods, or one per IP family; each node gets a block of it"],
   "cluster-dns": [dnsChoice, "auto", "DNS server for pods; auto = the cluster's own, on this machine; none = this machine's name servers"],
   ...UP_INGRESS_FLAGS,

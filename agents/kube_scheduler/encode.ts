@@ -4,6 +4,7 @@
  * Source: core/v1 and policy/v1 (v1.36).
  */
 import { findCondition, isTerminalPhase } from "../api/conditions.ts";
+import { ingressPortsOf } from "../api/ingress_ports.ts";
 import { hostPorts } from "../api/kinds/pod/host_ports.ts";
 import type { LabelSelector } from "../api/meta.ts";
 import { parseMillis } from "../api/time.ts";
@@ -256,6 +257,7 @@ export function encodeNode(
 ): NodeRow {
   const { metadata, spec, status } = node;
   const gpus = gpuOfferOf(node);
+  const ports = ingressPortsOf(node);
   return {
     name: metadata.name ?? "",
     labels: metadata.labels ?? {},
@@ -275,6 +277,7 @@ export function encodeNode(
     ...(csiDrivers && { csiDrivers }),
     declaredFeatures: status?.declaredFeatures ?? [],
     ...(gpus && { gpus }),
+    ...(ports.length > 0 && { hostPorts: ports }),
   };
 }
 

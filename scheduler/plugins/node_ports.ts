@@ -55,7 +55,11 @@ export function createNodePorts(): Plugin {
       };
     },
     hint(pod, event) {
-      if (event.resource === "node") return event.change === "add";
+      if (event.resource === "node") {
+        return event.change === "add" ||
+          (event.change === "allocatable" &&
+            shareAPort(pod.template.spec.hostPorts, event.before?.hostPorts ?? []));
+      }
       if (event.resource !== "pod" || event.change !== "delete" || !event.assigned) return false;
       const freed = event.before?.template.spec.hostPorts ?? [];
       return shareAPort(pod.template.spec.hostPorts, freed);

@@ -111,6 +111,8 @@ Deno.test("NodeName, NodePorts, SchedulingGates, GangScheduling", () => {
     ["no port at all", ports(80), gone({}), false],
     ["by a pod without a node", ports(80), gone(ports(80), UNASSIGNED), false],
     ["a node comes", ports(80), added(), true],
+    ["a node's own port is freed", ports(80), nodeEvent("allocatable", ports(80), {}), true],
+    ["another one is", ports(80), nodeEvent("allocatable", ports(81), {}), false],
     ["a node's taints change", ports(80), nodeEvent("taints", {}, {}), false],
   ]);
   check("SchedulingGates", [

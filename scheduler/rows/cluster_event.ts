@@ -153,7 +153,7 @@ export function nodeEvents(before: NodeRow, after: NodeRow): ClusterEvent[] {
   if (before.unschedulable && !after.unschedulable) changes.push("taints");
   if (
     !sameJson(before.allocatable, after.allocatable) || before.allowedPods !== after.allowedPods ||
-    !sameJson(before.gpus, after.gpus)
+    !sameJson(before.gpus, after.gpus) || !sameJson(before.hostPorts, after.hostPorts)
   ) changes.push("allocatable");
   if (
     !sameJson(before.attachLimits, after.attachLimits) ||

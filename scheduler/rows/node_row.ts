@@ -5,7 +5,7 @@
  */
 
 import type { GpuOffer } from "../gpus/gpu_row.ts";
-import type { DriverVolume, Labels, Resources } from "./pod_row.ts";
+import type { DriverVolume, HostPort, Labels, Resources } from "./pod_row.ts";
 
 export interface Taint {
   readonly key: string;
@@ -36,6 +36,8 @@ export interface NodeRow {
   readonly csiDrivers?: readonly string[];
   /** The optional features that its kubelet declares. */
   readonly declaredFeatures: readonly string[];
+  /** Ports that the node's own programs use. Absent = none. */
+  readonly hostPorts?: readonly HostPort[];
   /** GPUs that pods may share. */
   readonly gpus?: GpuOffer;
 }

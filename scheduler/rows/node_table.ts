@@ -449,6 +449,7 @@ export class NodeTable implements LabelColumns {
     if (node.unschedulable) this.cordoned++;
     this.taintList[row] = node.taints.length === 0 ? ABSENT : this.taintLists.acquire(node.taints);
     this.#labels.set(node, row);
+    this.#countPorts(node.hostPorts ?? [], row, 1);
     this.podsAllowed[row] = node.allowedPods;
     this.cpuAllocatable[row] = allocatable.cpuMilli;
     this.memoryAllocatable[row] = allocatable.memoryBytes;
@@ -474,6 +475,7 @@ export class NodeTable implements LabelColumns {
       this.scalars.get(name)!.allocatable[row] = 0;
       this.#leaveScalar(name);
     }
+    this.#countPorts(node.hostPorts ?? [], row, -1);
     this.#labels.clear(row);
   }
 

@@ -10,6 +10,7 @@ import type { KubeObject } from "../../api/meta.ts";
 import { endpointSlices, events, nodes, services } from "../../api/resources.ts";
 import type { Node, Service } from "../../api/types.ts";
 import { runControllerManager } from "../../controller_manager/run.ts";
+import { observeRefusals } from "../../operations/status/refusals.ts";
 import { parseAddressRange } from "./address_range.ts";
 import { bareMetal } from "./bare_metal.ts";
 import { cloudControllers } from "./controllers.ts";
@@ -272,6 +273,29 @@ Deno.test("bare metal: a Service gets no port of the nodes that is in use, also 
   }
   await change({ port: 32400 });
   assert.deepEqual(portsOf("a"), [32400]);
+  await manager.stop();
+});
+
+Deno.test("bare metal: only a Service that had a port of the ingress proxy keeps it", async () => {
+  const { client, find, manager, settle } = await world(bareMetal([]));
+  const setPorts = async (ports: string | null) => {
+    const body = { metadata: { annotations: { "balsa.dev/ingress-ports": ports } } };
+    await client.patch(nodes, { name: "n1" }, { type: MERGE, body });
+    await settle(10);
+  };
+  const served = () =>
+    ["old", "new"].filter((name) => find<Service>(services, name)?.status?.loadBalancer?.ingress);
+  const refusals = async () => (await observeRefusals(client)).map(({ what }) => what).join();
+  await client.create(nodes, nodeOf("n1"));
+  await client.create(services, serviceOf("old"));
+  await settle();
+  await setPorts("80/TCP,443/TCP");
+  await client.create(services, serviceOf("new", { ports: [{ port: 443 }] }));
+  await settle();
+  assert.deepEqual(served(), ["old"]);
+  assert.match(await refusals(), /^Service default\/new .* 443\/TCP .* the ingress proxy of n1/);
+  await setPorts(null);
+  assert.deepEqual([served(), await refusals()], [["old", "new"], ""]);
   await manager.stop();
 });
 

@@ -5,6 +5,7 @@
  */
 import { isExcludedNode } from "../../api/address_lease.ts";
 import { findCondition } from "../../api/conditions.ts";
+import { ingressPortsOf } from "../../api/ingress_ports.ts";
 import { equalJson } from "../../api/json_values.ts";
 import type { KubeObject } from "../../api/meta.ts";
 import { endpointSlices, nodes, services } from "../../api/resources.ts";
@@ -70,7 +71,13 @@ function wishOf({ metadata, spec }: KubeObject): unknown[] {
 /** The fields of a Node that matter to its load balancers. */
 function targetOf(node: Node): unknown[] {
   const ready = findCondition(node.status?.conditions, "Ready")?.status ?? "";
-  return [isTarget(node), node.spec?.providerID ?? "", node.status?.addresses ?? [], ready];
+  return [
+    isTarget(node),
+    node.spec?.providerID ?? "",
+    node.status?.addresses ?? [],
+    ready,
+    ingressPortsOf(node),
+  ];
 }
 
 function isLocal({ spec }: Service): boolean {

@@ -3,16 +3,9 @@
  * at the first query.
  */
 import { isTerminalPhase } from "../../api/conditions.ts";
-import {
-  type Block,
-  firstOf,
-  formatAddress,
-  parseAddress,
-  parseBlock,
-  unmapped,
-} from "../../api/ip.ts";
+import { formatAddress, parseAddress } from "../../api/ip.ts";
 import type { KubeObject } from "../../api/meta.ts";
-import type { EndpointSlice, Node, Pod, Service } from "../../api/types.ts";
+import type { EndpointSlice, Pod, Service } from "../../api/types.ts";
 import type { Change, Watched } from "../../client/informer.ts";
 import type { Lister } from "../../client/lister.ts";
 import type { ClusterNames } from "./records/plan_answer.ts";
@@ -69,34 +62,6 @@ export function followCluster({ namespaces, pods, services, slices }: NameSource
       const found = own.length > 0 ? own : slices.lister.byIndex(BY_ADDRESS, address);
       return [...new Set(found.map(keyOf))].flatMap((key) => recordsOf(key) ?? []);
     },
-  };
-}
-
-/**
- * Call it after `followCluster`. The pod ranges include new pods, whose status has no address yet.
- * @returns a test for the addresses of pods and nodes
- */
-export function followMembers(
-  { nodes, pods }: { readonly nodes: Watched<Node>; readonly pods: Watched<Pod> },
-): (address: string) => boolean {
-  const lengths = { 4: new Set<number>(), 6: new Set<number>() };
-  const rangeOf = (block: Block) => `${formatAddress(firstOf(block))}/${block.prefixLength}`;
-  nodes.addIndex(BY_ADDRESS, ({ spec, status }) => {
-    const blocks = (spec?.podCIDRs ?? []).flatMap((range) => parseBlock(range) ?? []);
-    for (const { family, prefixLength } of blocks) lengths[family].add(prefixLength);
-    const own = canonical((status?.addresses ?? []).map(({ address }) => address));
-    return [...blocks.map(rangeOf), ...own];
-  });
-  const hasNode = (key: string) => nodes.lister.byIndex(BY_ADDRESS, key).length > 0;
-  return (text) => {
-    const parsed = parseAddress(text);
-    if (parsed === null) return false;
-    const address = unmapped(parsed);
-    const key = formatAddress(address);
-    return hasNode(key) || pods.lister.byIndex(BY_ADDRESS, key).length > 0 ||
-      lengths[address.family].values().some((prefixLength) =>
-        hasNode(rangeOf({ ...address, prefixLength }))
-      );
   };
 }
 

@@ -5,9 +5,10 @@ import type { KubeObject } from "../../api/meta.ts";
 import { namespaces, nodes, pods, services } from "../../api/resources.ts";
 import { forbidden } from "../../api/status.ts";
 import { systemClock as clock } from "../../machine/clock.ts";
-import { followCluster, followMembers } from "./cluster_names.ts";
+import { followCluster } from "./cluster_names.ts";
 import { NO_CUSTOM } from "./custom/plan_custom.ts";
 import { type Exchange, Forwarder } from "./forward/forwarder.ts";
+import { Members } from "./members.ts";
 import { Resolver } from "./resolver.ts";
 import { watchNames } from "./run.ts";
 import {
@@ -41,9 +42,15 @@ async function loadResolver(canWatchNodes = true) {
   const metadata = { namespace: "shop", name: "web" };
   await client.create(namespaces, { metadata: { name: "shop" } });
   await client.create(services, { metadata, spec: { clusterIPs: ["10.96.0.7"] } });
-  await client.create(pods, { metadata, status: { podIPs: [{ ip: "198.51.100.4" }] } });
+  await client.create(pods, {
+    metadata,
+    status: { podIPs: [{ ip: "198.51.100.4" }], hostIPs: [{ ip: "192.168.0.3" }] },
+  });
   await client.create<KubeObject>(nodes, {
-    metadata: { name: "a" },
+    metadata: {
+      name: "a",
+      annotations: { "balsa.dev/trusted-sources": "192.168.7.0/24, fd00::7,x" },
+    },
     spec: { podCIDRs: ["198.18.1.0/24", "2001:db8:1::/64"] },
     status: { addresses: [{ type: "InternalIP", address: "203.0.113.1" }] },
   });
@@ -61,7 +68,7 @@ async function loadResolver(canWatchNodes = true) {
   const resolver = new Resolver({
     zone: { domain: "cluster.local", servers: [], ttlSeconds: 5 },
     names: followCluster(sources),
-    isMember: followMembers(sources),
+    members: new Members(sources, clock),
     isSynced: () => true,
     custom: () => NO_CUSTOM,
     machineServers: () => [{ address: "192.0.2.53", port: 53 }],
@@ -78,10 +85,26 @@ async function loadResolver(canWatchNodes = true) {
   return { logged, resolve };
 }
 
-Deno.test("pods and nodes with public addresses get all names, and other public clients none", async () => {
+Deno.test("pods, nodes and trusted sources get all names, and their neighbours none", async () => {
   const { resolve } = await loadResolver();
-  const served = ["192.168.0.9", "198.18.1.9", "2001:db8:1::9", "203.0.113.1", "198.51.100.4"];
-  const refused = ["198.18.2.9", "2001:db8:2::9", "203.0.113.2"];
+  const served = [
+    "198.18.1.9",
+    "2001:db8:1::9",
+    "203.0.113.1",
+    "198.51.100.4",
+    "192.168.7.9",
+    "fd00::7",
+    "::ffff:127.0.0.2",
+    ...Deno.networkInterfaces().map(({ address }) => address),
+  ];
+  const refused = [
+    "198.18.2.9",
+    "2001:db8:2::9",
+    "203.0.113.2",
+    "192.168.0.9",
+    "10.201.2.3",
+    "fd00::8",
+  ];
   for (const name of ["a.example", "web.shop.svc.cluster.local", "7.0.96.10.in-addr.arpa"]) {
     for (const address of [...served, ...refused]) {
       const expected = served.includes(address) ? RCODE.NOERROR : RCODE.REFUSED;
@@ -91,17 +114,19 @@ Deno.test("pods and nodes with public addresses get all names, and other public 
   }
 });
 
-Deno.test("a server that may not watch nodes reports that, and serves pods", async () => {
+Deno.test("a server that may not watch nodes reports that, and serves pods and their nodes", async () => {
   const { logged, resolve } = await loadResolver(false);
   assert.match(logged.join(), /can't watch nodes/);
   assert.equal((await resolve("a.example", "198.51.100.4")).rcode, RCODE.NOERROR);
+  assert.equal((await resolve("a.example", "192.168.0.3")).rcode, RCODE.NOERROR);
+  assert.equal((await resolve("a.example", "192.168.0.9")).rcode, RCODE.REFUSED);
 });
 
 Deno.test("the addresses of a forwarded name rotate, behind their alias", async () => {
   const { resolve } = await loadResolver();
   const orders: string[] = [];
   for (const name of "abcabcabc") {
-    const records = answersOf(await resolve(`${name}.example`, "10.42.0.2"));
+    const records = answersOf(await resolve(`${name}.example`, "198.18.1.2"));
     const order = records.map(({ data }) => data.kind === "bytes" ? data.bytes[3] : "alias");
     if (name === "a") orders.push(order.join());
   }

@@ -58,7 +58,7 @@ export function watchNames(
   const informers = new InformerSet({ client, clock, onFailure });
   const withoutNodes = Promise.withResolvers<void>();
   const warnOnce = logOnce((reason) =>
-    log("warn", "dns: can't watch nodes; queries from their public addresses are refused", {
+    log("warn", "dns: can't watch nodes; those without pods, and trusted sources, are refused", {
       reason,
     })
   );

@@ -9,12 +9,13 @@ import { type Clock, sleep } from "../../machine/clock.ts";
 import { type Log, messageOf } from "../../machine/log.ts";
 import { SyncLoop } from "../../runtime/sync_loop.ts";
 import { isWatchOutdated } from "../traffic/copy_age.ts";
-import { followCluster, followMembers, type NameSources } from "./cluster_names.ts";
+import { followCluster, type NameSources } from "./cluster_names.ts";
 import { NO_CUSTOM, planCustom } from "./custom/plan_custom.ts";
 import { exchange } from "./forward/exchange.ts";
 import { Forwarder } from "./forward/forwarder.ts";
 import { nameServers, type ServerAddress } from "./forward/resolv_conf.ts";
 import { type DnsSocket, listenDns, type Listening } from "./listen.ts";
+import { Members } from "./members.ts";
 import { DnsMetrics } from "./metrics.ts";
 import { Resolver } from "./resolver.ts";
 
@@ -80,7 +81,7 @@ export class LocalDns implements DnsServer {
     this.#resolver = new Resolver({
       zone: { domain: clusterDomain, servers: this.#named, ttlSeconds: TTL_SECONDS },
       names: followCluster(sources),
-      isMember: followMembers(sources),
+      members: new Members(sources, clock),
       isSynced,
       isOutdated: options.isOutdated ?? (() => isWatchOutdated(sources.slices)),
       custom: () => custom,

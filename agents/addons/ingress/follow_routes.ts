@@ -47,6 +47,9 @@ export interface RoutesOptions {
   readonly addresses: readonly string[];
   /** Further addresses that Gateways can name. */
   readonly nodeAddresses?: readonly string[];
+  /** Those of `addresses` that are this machine's. Default: all. */
+  readonly ownAddresses?: readonly string[];
+  readonly clusterDomain?: string;
   /** Those that listeners of gateways may name. */
   readonly ports: () => { readonly HTTP: readonly number[]; readonly HTTPS: readonly number[] };
   /** Why ports of listeners could not be opened, by `socketKey`. */
@@ -90,13 +93,13 @@ export function followRoutes(
     const externalNamespaces = externalNamespacesOf(informers);
     const gateways = planFollowed(secretOf, namedMaps);
     const input = {
+      ...options,
       ingresses: ingressInformer.lister.list(),
       classes: classInformer.lister.list(),
       secretOf,
       serviceOf,
       externalNamespaces,
       known,
-      addresses: options.addresses,
     };
     const planned = planTable(input, gateways);
     const { certificates, table } = planned;
@@ -232,9 +235,18 @@ function followKinds(
 
 function followGateways(
   informers: InformerSet,
-  { addresses, clock, nodeAddresses, portProblems, ports }: RoutesOptions,
+  options: RoutesOptions,
   { planAfter, planSoon }: Planner,
 ): (secretOf: SecretOf, configMaps: NamedObjects<KubeObject>) => PlannedGateways {
+  const {
+    addresses,
+    clock,
+    clusterDomain,
+    nodeAddresses,
+    ownAddresses = addresses,
+    portProblems,
+    ports,
+  } = options;
   const serviceInformer = informers.of<Service>(services);
   const namespaceInformer = informers.of(namespaces);
   const definitions = informers.of<CustomResourceDefinition>(customResourceDefinitions);
@@ -276,6 +288,11 @@ function followGateways(
       ports: ports(),
       addresses,
       nodeAddresses,
+      machine: {
+        published: ownAddresses,
+        interfaces: Deno.networkInterfaces().map(({ cidr }) => cidr),
+      },
+      clusterDomain,
       hasFeatureList: hasFeatureList(ofClasses),
       nowMillis: clock.nowMillis(),
       portProblems: portProblems(),

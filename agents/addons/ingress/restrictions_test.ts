@@ -1,12 +1,17 @@
 /** Tests of what the proxy refuses to publish, over real sockets, and of the reports about it. */
 import assert from "node:assert/strict";
+import { createSocket } from "node:dgram";
+import { once } from "node:events";
 import { request } from "node:http";
+import { connect as connectTls } from "node:tls";
 import { freePort } from "../../../tests/free_port.ts";
 import {
   allowExternalNames,
   eventsOf,
   HOST,
+  keepSecret,
   NAMESPACE,
+  pairFor,
   pathTo,
   route,
   serve,
@@ -15,8 +20,9 @@ import {
   type World,
 } from "../../../tests/fakes/ingress_world.ts";
 import { untilPasses } from "../../../tests/until.ts";
+import { parseBlock } from "../../api/ip.ts";
 import type { KubeObject } from "../../api/meta.ts";
-import { customResourceDefinitions, namespaces, services } from "../../api/resources.ts";
+import { customResourceDefinitions, namespaces, nodes, services } from "../../api/resources.ts";
 import type { Client } from "../../client/client.ts";
 import { observeRefusals } from "../../operations/status/refusals.ts";
 import { GATEWAY_RESOURCES, type GatewayPlural, GROUP } from "./plan/gateway/types.ts";
@@ -60,9 +66,9 @@ async function makeRoute(
 
 /** @returns the backend that responds, or the proxy's own status */
 function ask({ ingress }: World, host: string, more: object = {}): Promise<string> {
-  const place = { hostname: HOST, port: ingress.state().httpPort, agent: false, ...more };
+  const place = { hostname: HOST, port: ingress.state().httpPort, agent: false };
   return new Promise((resolve, reject) => {
-    request({ ...place, headers: { host } }, (response) => {
+    request({ ...place, headers: { host }, ...more }, (response) => {
       const { headers, statusCode } = response;
       response.resume().on("end", () => resolve(String(headers["x-backend"] ?? statusCode)));
     }).on("error", reject).end();
@@ -132,5 +138,180 @@ Deno.test("hand-written EndpointSlices are served until their Service becomes an
     await untilRefused(client, ["Ingress shop/web"]);
     assert.doesNotMatch(logged.join(), /has the address/);
   });
+  await backend.close();
+});
+
+const [INSIDE, OUTSIDE] = [HOST, "127.0.0.2"];
+
+/** @returns the name in the proxy's certificate; "closed" without a handshake */
+function certificateAt(host: string, port: number, servername: string): Promise<string> {
+  return new Promise((resolve) => {
+    const socket = connectTls({ host, port, servername, rejectUnauthorized: false }, () => {
+      resolve(String(socket.getPeerCertificate().subject.CN));
+      socket.destroy();
+    }).on("error", () => resolve("closed"));
+  });
+}
+
+async function keepCertificate(client: Client, name: string): Promise<object> {
+  const { certificate, key } = await pairFor(name);
+  await keepSecret(client, name, { "tls.crt": certificate, "tls.key": key });
+  return { certificateRefs: [{ name }] };
+}
+
+Deno.test("the listeners of a Gateway with addresses exist only at those", async () => {
+  const [inner, open] = [await startBackend("inner"), await startBackend("open")];
+  await withIngress(
+    async (world) => {
+      const { client } = world;
+      const [tcp, tls, udp] = [freePort(), freePort(), freePort()];
+      await serve(client, "inner", [inner.port]);
+      await serve(client, "open", [open.port]);
+      const listeners = [
+        HTTP,
+        { name: "tcp", protocol: "TCP", port: tcp },
+        { name: "udp", protocol: "UDP", port: udp },
+        { name: "tls", protocol: "TLS", port: tls, tls: await keepCertificate(client, "inner") },
+      ];
+      // The second address is that of a node that is down.
+      const addresses = [{ value: INSIDE }, { value: "198.51.100.9" }];
+      await makeGateway(client, "inner", { addresses, listeners });
+      await makeRoute(client, "httproutes", ["inner", "inner"], ["wiki.test", "shop.test"]);
+      await makeRoute(client, "tcproutes", ["inner", "inner"]);
+      await makeRoute(client, "tlsroutes", ["inner", "inner"], ["wiki.test"]);
+      await makeGateway(client, "open", { listeners: [HTTP] });
+      await makeRoute(client, "httproutes", ["open", "open"], ["shop.test", "www.test"]);
+      const responsesAt = async (hostname: string) => [
+        ...await Promise.all(
+          ["wiki", "shop", "www"].map((name) => ask(world, `${name}.test`, { hostname })),
+        ),
+        await ask(world, "a", { hostname, port: tcp }).catch(({ code }) => code),
+        await certificateAt(hostname, tls, "wiki.test"),
+      ];
+      await untilPasses(async () =>
+        assert.deepEqual(await responsesAt(INSIDE), ["inner", "inner", "open", "inner", "inner"])
+      );
+      assert.deepEqual(await responsesAt(OUTSIDE), [
+        "404",
+        "open",
+        "open",
+        "ECONNREFUSED",
+        "closed",
+      ]);
+      const socket = createSocket("udp4");
+      await once(socket.bind(udp, OUTSIDE), "listening").finally(() => socket.close());
+      assert.deepEqual(world.ingress.state().streamPorts, [
+        `${tcp}/TCP`,
+        `${udp}/UDP`,
+        `${tls}/TCP`,
+      ]);
+      const { status } = await client.get(GATEWAY_RESOURCES.gateways, {
+        namespace: NAMESPACE,
+        name: "inner",
+      });
+      assert.deepEqual(status.addresses, [{ type: "IPAddress", value: INSIDE }]);
+    },
+    { listenAddress: "0.0.0.0", publishedAddresses: [INSIDE, OUTSIDE] },
+    defineGateways,
+  );
+  await Promise.all([inner.close(), open.close()]);
+});
+
+Deno.test("a route with a host of the cluster serves all its hosts only to pods and nodes", async () => {
+  const backend = await startBackend("fn");
+  const trusted = [parseBlock("127.0.0.0/8")!];
+  await withIngress(
+    async (world) => {
+      const { client } = world;
+      await serve(client, "fn", [backend.port]);
+      await serve(client, "public", [backend.port]);
+      const status = { addresses: [{ type: "InternalIP", address: "198.18.0.1" }] };
+      await client.create(nodes, {
+        metadata: { name: "a" },
+        spec: { podCIDRs: ["198.18.1.0/24"] },
+        status,
+      });
+      await makeGateway(client, "main", { listeners: [HTTP] });
+      await makeRoute(client, "httproutes", ["main", "fn"], ["fn.shop", "fn.shop.svc.k8s.test"]);
+      await makeRoute(client, "httproutes", ["main", "public"], ["fn.example"]);
+      const rules = ["old.shop", "old.shop.svc.cluster.local"].map((host) => ({
+        host,
+        http: { paths: [pathTo("fn")] },
+      }));
+      await route(client, "old", { spec: { rules } });
+      const responsesTo = (address: string) =>
+        Promise.all(
+          ["fn.shop", "fn.shop.svc.k8s.test", "old.shop", "fn.example"].map((host) =>
+            ask(world, host, { headers: { host, "x-forwarded-for": address } })
+          ),
+        );
+      for (const member of ["198.18.0.1", "198.18.1.7"]) {
+        await untilPasses(async () =>
+          assert.deepEqual(await responsesTo(member), ["fn", "fn", "fn", "fn"])
+        );
+      }
+      assert.deepEqual(await responsesTo("198.18.0.2"), ["404", "404", "404", "fn"]);
+      await untilPasses(async () =>
+        assert.match((await eventsOf(client)).join(), /ClusterLocal: old.shop.svc/)
+      );
+    },
+    { clusterDomain: "k8s.test", trusted },
+    defineGateways,
+  );
+  await backend.close();
+});
+
+Deno.test("an Ingress does not get a host that a listener reserves for other namespaces", async () => {
+  const backend = await startBackend("rule");
+  await withIngress(
+    async (world) => {
+      const { client, ingress } = world;
+      await serve(client, "web", [backend.port]);
+      await keepCertificate(client, "rule");
+      const from = (name: string) => ({
+        namespaces: { from: "Selector", selector: { matchLabels: { name } } },
+      });
+      await client.create(namespaces, {
+        metadata: { name: NAMESPACE, labels: { name: NAMESPACE } },
+      });
+      const listeners = [["bank.test", "bank"], ["shop.test", "shop"], ["*.wild.test", "bank"]]
+        .map(([hostname, team], i) => ({
+          ...HTTP,
+          name: `l${i}`,
+          hostname,
+          allowedRoutes: from(team),
+        }));
+      const spec = { gatewayClassName: "balsa", listeners };
+      await client.create(GATEWAY_RESOURCES.gateways, {
+        metadata: { namespace: "infra", name: "main" },
+        spec,
+      });
+      // The solver of a Gateway's certificate is in the Gateway's namespace.
+      await makeGateway(client, "own", { listeners: [{ ...listeners[0], hostname: "own.test" }] });
+      const challenge = "/.well-known/acme-challenge/token";
+      const rulesOf = (path: string, ...hosts: string[]) =>
+        hosts.map((host) => ({ host, http: { paths: [pathTo("web", path)] } }));
+      const hosts = ["bank.test", "shop.test", "a.wild.test"];
+      const tls = [{ hosts, secretName: "rule" }];
+      await route(client, "takes", {
+        annotations: { "ssl-redirect": "false" },
+        spec: { tls, rules: rulesOf("/", ...hosts) },
+      });
+      await route(client, "catches", { spec: { rules: rulesOf("/", "", "*.test") } });
+      await route(client, "solver", { spec: { rules: rulesOf(challenge, "own.test") } });
+      const [text] = await untilRefused(client, ["Ingress shop/takes"]);
+      assert.match(text, /bank.test is reserved by Gateway infra\/main/);
+      const responses = [...hosts, "own.test", "other.test"].map((host) => ask(world, host));
+      assert.deepEqual(await Promise.all(responses), ["404", "rule", "rule", "404", "rule"]);
+      assert.equal(await ask(world, "own.test", { path: challenge }), "rule");
+      const shown = hosts.map((host) => certificateAt(HOST, ingress.state().httpsPort!, host));
+      assert.deepEqual(await Promise.all(shown), ["ingress.invalid", "rule", "rule"]);
+      await client.delete(GATEWAY_RESOURCES.gateways, { namespace: "infra", name: "main" });
+      await untilRefused(client, []);
+      assert.equal(await ask(world, "bank.test"), "rule");
+    },
+    {},
+    defineGateways,
+  );
   await backend.close();
 });

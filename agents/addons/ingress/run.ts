@@ -9,6 +9,7 @@ import type { Client } from "../../client/client.ts";
 import { InformerSet, resourceName } from "../../client/informer_set.ts";
 import { type Clock, within } from "../../machine/clock.ts";
 import type { Log } from "../../machine/log.ts";
+import { followMembers } from "./follow_members.ts";
 import { followRoutes } from "./follow_routes.ts";
 import type { PlannedTable } from "./plan/plan_table.ts";
 import { Reports } from "./reports.ts";
@@ -27,6 +28,8 @@ export interface IngressOptions extends ProxySettings {
   readonly publishedAddresses: readonly string[];
   /** Further addresses that Gateways can name: those of nodes that don't serve at present. */
   readonly nodeAddresses?: readonly string[];
+  /** The published addresses of this machine. Default: all. */
+  readonly ownAddresses?: readonly string[];
   /** True if this instance writes statuses and Events. */
   readonly isLeading: () => boolean;
   /** Default: a proxy in this process. */
@@ -48,7 +51,9 @@ export function runIngress(options: IngressOptions): RunningIngress {
   const onFailure = (resource: Resource, { message }: Error) =>
     log("warn", `ingress: can't follow ${resourceName(resource)}`, { reason: message });
   const informers = new InformerSet({ client, clock, onFailure });
+  const members = followMembers(options, () => following.planSoon());
   const sources = {
+    ...members.sources,
     services: informers.of<Service>(services),
     slices: informers.of<EndpointSlice>(endpointSlices),
   };
@@ -62,6 +67,8 @@ export function runIngress(options: IngressOptions): RunningIngress {
     onFailure,
     addresses: options.publishedAddresses,
     nodeAddresses: options.nodeAddresses,
+    ownAddresses: options.ownAddresses,
+    clusterDomain: options.clusterDomain,
     // The default port refers to the configured one.
     ports: () => ({
       HTTP: [80, proxy.state().httpPort ?? (options.httpPort || 80)],
@@ -69,6 +76,7 @@ export function runIngress(options: IngressOptions): RunningIngress {
     }),
     portProblems: () => new Map(proxy.state().streamProblems),
     async planned(table, routes) {
+      if (!members.canServe(routes)) return;
       await proxy.use(routes);
       const problems = withCertificates(table, new Map(proxy.state().secretProblems));
       reports.publish({ problems, statuses: table.statuses });
@@ -92,6 +100,7 @@ export function runIngress(options: IngressOptions): RunningIngress {
     stop() {
       following.stop();
       informers.stop();
+      members.stop();
       reports.stop();
       return proxy.stop();
     },

@@ -7,6 +7,7 @@ import type { Secret } from "../../api/types.ts";
 import type { Clock } from "../../machine/clock.ts";
 import { type Log, stderrLog } from "../../machine/log.ts";
 import { SyncLoop } from "../../runtime/sync_loop.ts";
+import { Members, type MemberSources } from "../dns/members.ts";
 import { isWatchOutdated } from "../traffic/copy_age.ts";
 import { Certificates, type PemPair } from "./certificates.ts";
 import { type EndpointSources, followEndpoints } from "./follow_endpoints.ts";
@@ -39,7 +40,7 @@ export interface ProxySettings {
   readonly fallback: PemPair;
   /** Proxies before this one, whose `X-Forwarded-For` and `-Proto` are taken. */
   readonly trusted: readonly Block[];
-  /** For ExternalNames that refer to Services. Default: `cluster.local`. */
+  /** For ExternalNames and hosts that name Services. Default: `cluster.local`. */
   readonly clusterDomain?: string;
   /** True to write a line for each request to standard error. */
   readonly hasAccessLog?: boolean;
@@ -61,6 +62,8 @@ export interface ProxyState {
   readonly httpsPort: number | null;
   /** Why these two can't be opened. */
   readonly problems: readonly string[];
+  /** The open ports of other listeners, such as `5432/TCP`; absent = none. */
+  readonly streamPorts?: readonly string[];
   /** Why the ports of other listeners can't be opened, by `socketKey`. */
   readonly streamProblems: readonly (readonly [string, string])[];
   /** Why certificates can't be used, by their Secrets. */
@@ -77,7 +80,7 @@ export interface ProxyServer {
 }
 
 export interface ProxyContext {
-  readonly sources: EndpointSources;
+  readonly sources: EndpointSources & MemberSources;
   readonly clock: Clock;
   readonly log: Log;
   /** Called when a port was opened, or could not be. */
@@ -119,7 +122,9 @@ export class LocalProxy implements ProxyServer {
     };
     const warn = seldom(context);
     const isOutdated = () => isWatchOutdated(sources.slices);
+    let members: Members | undefined;
     const shared = {
+      isMember: (address: string) => (members ??= new Members(sources, clock)).has(address),
       endpointsOf: (port: ServicePortRef) => {
         const found = isOutdated() ? null : endpoints.of(port);
         // A Service that changes its type is used before the routes are planned again.
@@ -158,6 +163,7 @@ export class LocalProxy implements ProxyServer {
       httpPort: this.#ports.httpPort?.port ?? null,
       httpsPort: this.#ports.httpsPort?.port ?? null,
       problems: this.#problems,
+      streamPorts: this.#streams.open,
       streamProblems: [...this.#streams.problems],
       secretProblems: this.#secretProblems,
     };

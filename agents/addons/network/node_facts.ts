@@ -1,5 +1,6 @@
 /** PURE. The facts about each node on which the network of a machine depends. */
 import { firstOf, formatAddress, parseBlock } from "../../api/ip.ts";
+import { TRUSTED_SOURCES_ANNOTATION } from "../../api/trusted_sources.ts";
 import type { Node } from "../../api/types.ts";
 
 /** Of a node that takes and sends pods' packets encrypted. */
@@ -62,7 +63,13 @@ export function isSameToOthers(old: Node, node: Node): boolean {
 }
 
 function factsOf({ metadata: { annotations, uid }, spec, status }: Node): string {
-  const own = [KEY_ANNOTATION, ENDPOINT_ANNOTATION, TUNNEL_ANNOTATION, PROXY_ANNOTATION].map((
+  const own = [
+    KEY_ANNOTATION,
+    ENDPOINT_ANNOTATION,
+    TUNNEL_ANNOTATION,
+    PROXY_ANNOTATION,
+    TRUSTED_SOURCES_ANNOTATION,
+  ].map((
     one,
   ) => annotations?.[one]);
   return JSON.stringify([uid, spec?.podCIDRs ?? spec?.podCIDR, status?.addresses, ...own]);

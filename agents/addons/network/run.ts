@@ -10,6 +10,7 @@ import type { Clock } from "../../machine/clock.ts";
 import { Informer } from "../../client/informer.ts";
 import { type Log, messageOf } from "../../machine/log.ts";
 import { SyncLoop } from "../../runtime/sync_loop.ts";
+import { type FollowedRanges, followRanges } from "./follow_ranges.ts";
 import type { NetworkHost } from "./host.ts";
 import { isSameToOthers } from "./node_facts.ts";
 import {
@@ -36,6 +37,8 @@ const RETRY_MILLIS = 100;
 
 export interface PodNetworkConfig {
   readonly client: Client;
+  /** Of an account that can watch ServiceCIDRs and EndpointSlices. Default: `client`. */
+  readonly proxyClient?: Client;
   readonly clock: Clock;
   readonly host: NetworkHost;
   readonly nodeName: string;
@@ -71,6 +74,9 @@ class PodNetwork implements RunningPodNetwork {
   ranges: readonly string[] = [];
   readonly #config: PodNetworkConfig;
   readonly #nodes: Informer<Node>;
+  readonly #cluster: FollowedRanges;
+  /** Until then, the rules of an earlier run stay. */
+  #isLoaded = false;
   readonly #loop: SyncLoop;
   /** The applied plan, as text; unchanged parts are not applied again. */
   #done = { settings: "", rules: "", tunnel: "", bridge: "" };
@@ -98,14 +104,19 @@ class PodNetwork implements RunningPodNetwork {
       checkMillis: CHECK_MILLIS,
     });
     this.#nodes = new Informer({ client, clock, resource: nodes });
+    const planAgain = (): void => {
+      this.#plan = null;
+      this.#loop.changed();
+    };
     this.#nodes.addHandler((changes) => {
-      if (changes.some(({ old, object }) => !old || !isSameToOthers(old, object))) {
-        this.#plan = null;
-        this.#loop.changed();
-      }
+      if (changes.some(({ old, object }) => !old || !isSameToOthers(old, object))) planAgain();
     });
     this.#nodes.start();
-    void this.#nodes.whenSynced().then(() => this.#loop.changed());
+    this.#cluster = followRanges({ ...config, client: config.proxyClient ?? client }, planAgain);
+    void Promise.all([this.#nodes.whenSynced(), this.#cluster.ready]).then(() => {
+      this.#isLoaded = true;
+      this.#loop.changed();
+    });
   }
 
   async whenSettled(): Promise<void> {
@@ -114,11 +125,12 @@ class PodNetwork implements RunningPodNetwork {
 
   async stop(): Promise<void> {
     this.#nodes.stop();
+    this.#cluster.stop();
     await this.#loop.stop();
   }
 
   async #sync(): Promise<void> {
-    if (!this.#nodes.hasSynced) return;
+    if (!this.#isLoaded) return;
     const plan = await this.#currentPlan();
     if (plan.cniConfig === null) return;
     this.#report(await this.#perform(plan, plan.cniConfig));
@@ -135,7 +147,8 @@ class PodNetwork implements RunningPodNetwork {
       ? null
       : { port: encryption.port, publicKey: await encryption.host.publicKey() };
     const [interfaces, outsideMtu] = await Promise.all([host.interfaces(), host.outsideMtu()]);
-    const options = { encryption: own, isTunnelled, outsideMtu, proxyGroup };
+    const cluster = this.#cluster.current();
+    const options = { cluster, encryption: own, isTunnelled, outsideMtu, proxyGroup };
     const plan = planPodNetwork(this.#nodes.lister.list(), nodeName, interfaces, options);
     this.#plan = { madeMillis: nowMillis, plan };
     return plan;

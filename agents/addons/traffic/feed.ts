@@ -4,6 +4,7 @@
  */
 import { equalJson } from "../../api/json_values.ts";
 import type { KubeObject } from "../../api/meta.ts";
+import { TRUSTED_SOURCES_ANNOTATION } from "../../api/trusted_sources.ts";
 import type { Watched } from "../../client/informer.ts";
 import { objectKey } from "../../client/lister.ts";
 import { type Clock, within } from "../../machine/clock.ts";
@@ -209,14 +210,16 @@ function neededOf(source: SourceName, object: KubeObject): KubeObject {
   const { labels, name, namespace } = object.metadata;
   if (source === "namespaces") return { metadata: { name } };
   if (source === "nodes") {
-    const { spec, status } = object;
+    const { metadata: { annotations }, spec, status } = object;
+    const trusted = annotations?.[TRUSTED_SOURCES_ANNOTATION];
     return {
-      metadata: { name },
+      metadata: { name, ...trusted && { annotations: { [TRUSTED_SOURCES_ANNOTATION]: trusted } } },
       spec: { podCIDRs: spec?.podCIDRs },
       status: { addresses: status?.addresses },
     };
   }
   if (source !== "pods") return { ...object, metadata: { labels, name, namespace } };
-  const { phase, podIPs } = object.status ?? {};
-  return { metadata: { name, namespace }, status: { phase, podIPs } };
+  const { hostIPs, phase, podIPs } = object.status ?? {};
+  const spec = { nodeName: object.spec?.nodeName };
+  return { metadata: { name, namespace }, spec, status: { hostIPs, phase, podIPs } };
 }

@@ -3,8 +3,10 @@
  * `spec.nodeName` bypasses the scheduler.
  * Source: pkg/kubelet/lifecycle/predicate.go (v1.36).
  */
+import { ingressPortsOf } from "../../api/ingress_ports.ts";
 import { EVERY_ADDRESS, type HostPort, hostPorts } from "../../api/kinds/pod/host_ports.ts";
 import { podTotalWithOverhead } from "../../api/kinds/pod/totals.ts";
+import type { KubeObject } from "../../api/meta.ts";
 import { milliOf, unitsOf } from "../../api/quantity.ts";
 import type { Pod } from "../../api/types.ts";
 import { isProvidedByClaim } from "../devices/plan_claims.ts";
@@ -29,6 +31,19 @@ export function refusalByRoom(
   const message = "Predicate NodePorts failed: node(s) didn't have free ports for the requested " +
     "pod ports";
   return { reason: "NodePorts", message: `Pod was rejected: ${message}` };
+}
+
+/** A pod that had the port before a reboot keeps it, and so does an administrator's critical pod. */
+export function refusalByIngress(pod: Pod, node: KubeObject): PodEnding | null {
+  if (pod.status?.startTime !== undefined || isCritical(pod)) return null;
+  const taken = ingressPortsOf(node).find((port) =>
+    hostPorts(pod.spec).some((one) => collide(one, port))
+  );
+  if (taken === undefined) return null;
+  const message =
+    `Pod was rejected: the node's ingress proxy uses port ${taken.port}/${taken.protocol}; ` +
+    "use an Ingress, or start the node with --ingress none";
+  return { reason: "NodePorts", message };
 }
 
 export const PREEMPTED: PodEnding = {

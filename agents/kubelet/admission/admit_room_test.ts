@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { pod } from "../../../tests/fakes/pod_fixtures.ts";
 import type { Pod } from "../../api/types.ts";
-import { preemptedBy, refusalByRoom } from "./admit_room.ts";
+import { preemptedBy, refusalByIngress, refusalByRoom } from "./admit_room.ts";
 
 const ALLOCATABLE = { cpu: "2", memory: "1Gi", pods: "2", "example.com/gpu": "1" };
 
@@ -54,4 +54,16 @@ Deno.test("a critical pod preempts only what it needs, from the lowest QoS class
   assert.deepEqual(victims("500m"), ["burstable"]);
   assert.deepEqual(victims("501m"), ["important", "burstable"]);
   assert.deepEqual(victims("1501m"), []);
+});
+
+Deno.test("only a pod that has run before gets a port of the node's ingress proxy", () => {
+  const node = { metadata: { annotations: { "balsa.dev/ingress-ports": "80/TCP,443/TCP" } } };
+  const refusal = (port: object, status = {}) => {
+    const spec = { containers: [{ name: "c", ports: [{ containerPort: 1, ...port }] }] };
+    return refusalByIngress({ metadata: {}, spec, status } as Pod, node)?.message;
+  };
+  assert.match(refusal({ hostPort: 443 })!, /ingress proxy uses port 443\/TCP/);
+  assert.equal(refusal({ hostPort: 443, protocol: "UDP" }), undefined);
+  assert.equal(refusal({ hostPort: 81 }), undefined);
+  assert.equal(refusal({ hostPort: 80 }, { startTime: "2026-01-01T00:00:00Z" }), undefined);
 });

@@ -1,4 +1,5 @@
 /** PURE. The Node objects of simulated nodes. */
+import { formatIngressPorts, INGRESS_PORTS_ANNOTATION } from "../../api/ingress_ports.ts";
 import type { KubeObject } from "../../api/meta.ts";
 import { gpuMarks } from "../../kube_scheduler/gpu_shares.ts";
 import { nodeConditions } from "../../kubelet/hollow/node_conditions.ts";
@@ -19,7 +20,12 @@ export function nodeObject(row: NodeRow, nowMillis: number): KubeObject {
   return {
     apiVersion: "v1",
     kind: "Node",
-    metadata: { name, labels: { "kubernetes.io/hostname": name, ...gpus.labels, ...labels } },
+    metadata: {
+      name,
+      labels: { "kubernetes.io/hostname": name, ...gpus.labels, ...labels },
+      ...row.hostPorts &&
+        { annotations: { [INGRESS_PORTS_ANNOTATION]: formatIngressPorts(row.hostPorts) } },
+    },
     spec: { taints: taints.filter(({ key }) => !isOfHealth(key)), unschedulable },
     status: {
       allocatable: offered,

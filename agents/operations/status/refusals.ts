@@ -1,12 +1,13 @@
-/** The Ingresses, Gateways and routes that Balsa refuses to serve, for `balsa status`. */
+/** The Ingresses, Gateways, routes and load balancers that Balsa refuses to serve, for `balsa status`. */
 import { GATEWAY_RESOURCES, ROUTE_PLURALS } from "../../addons/ingress/plan/gateway/types.ts";
 import { CONTROLLER, isOurs } from "../../addons/ingress/plan/classes.ts";
 import { REFUSED_ANNOTATION } from "../../addons/ingress/plan/planned.ts";
 import type { Problem } from "../../api/diagnose.ts";
 import type { Condition, KubeObject } from "../../api/meta.ts";
 import type { Resource } from "../../api/resource.ts";
-import { ingressClasses, ingresses } from "../../api/resources.ts";
-import type { Ingress, IngressClass } from "../../api/types.ts";
+import { events, ingressClasses, ingresses, nodes, services } from "../../api/resources.ts";
+import { invalidSourcesOf, TRUSTED_SOURCES_ANNOTATION } from "../../api/trusted_sources.ts";
+import type { Event, Ingress, IngressClass, Service } from "../../api/types.ts";
 import type { Client } from "../../client/client.ts";
 
 /** Reasons of conditions that mean a restriction, and not a missing object. */
@@ -19,17 +20,23 @@ const REASONS: readonly (string | undefined)[] = [
 
 /** A kind that is not installed has no objects; a server that fails is a problem of its own. */
 export async function observeRefusals(client: Client): Promise<readonly Problem[]> {
-  const list = <T extends KubeObject>(resource: Resource): Promise<readonly T[]> =>
-    client.list<T>(resource).then(({ items }) => items, () => []);
+  const list = <T extends KubeObject>(
+    resource: Resource,
+    fieldSelector?: string,
+  ): Promise<readonly T[]> =>
+    client.list<T>(resource, { fieldSelector }).then(({ items }) => items, () => []);
   const ofRoutes = Object.values(ROUTE_PLURALS).map(async (plural) => {
     const resource = GATEWAY_RESOURCES[plural];
     return routeRefusals(resource.kind, await list(resource));
   });
   const { gatewayclasses, gateways } = GATEWAY_RESOURCES;
+  const failures = await list<Event>(events, "reason=SyncLoadBalancerFailed");
   return [
+    ...(await list(nodes)).flatMap(sourceRefusals),
     ...ingressRefusals(await list(ingresses), await list(ingressClasses)),
     ...gatewayRefusals(await list(gateways), await list(gatewayclasses)),
     ...(await Promise.all(ofRoutes)).flat(),
+    ...failures.length === 0 ? [] : balancerRefusals(await list(services), failures),
   ];
 }
 
@@ -53,6 +60,33 @@ function routeRefusals(kind: string, all: readonly KubeObject[]): Problem[] {
     const ours = parents.filter(({ controllerName }) => controllerName === CONTROLLER);
     return refusalsIn(kind, route, ours.flatMap(({ conditions = [] }) => conditions));
   });
+}
+
+/** The controller repeats its Event as long as it tries again. */
+function balancerRefusals(all: readonly Service[], failures: readonly Event[]): Problem[] {
+  const byTime = failures.toSorted((a, b) =>
+    (a.lastTimestamp ?? "").localeCompare(b.lastTimestamp ?? "")
+  );
+  const messages = new Map(
+    byTime.map(({ involvedObject, message }) => [involvedObject.uid, message]),
+  );
+  return all.flatMap((service) => {
+    const { metadata, spec: { ports = [], type }, status } = service;
+    const [given] = status?.loadBalancer?.ingress ?? [];
+    const isServed = given !== undefined &&
+      ports.every(({ port }) => given.ports?.some((one) => one.port === port) ?? true);
+    const message = type === "LoadBalancer" && !isServed ? messages.get(metadata.uid) : undefined;
+    return message === undefined ? [] : [refusal("Service", service, message)];
+  });
+}
+
+function sourceRefusals(node: KubeObject): Problem[] {
+  return invalidSourcesOf(node).map((entry) => ({
+    what: `node ${node.metadata.name} has ${
+      JSON.stringify(entry)
+    } in ${TRUSTED_SOURCES_ANNOTATION}, which is not applied`,
+    advice: "list IP addresses or ranges, such as 192.0.2.7,198.51.100.0/24",
+  }));
 }
 
 function refusalsIn(kind: string, object: KubeObject, conditions: readonly Condition[]): Problem[] {

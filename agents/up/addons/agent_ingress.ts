@@ -4,6 +4,7 @@
  * starting.
  */
 import { isConditionTrue } from "../../api/conditions.ts";
+import { INGRESS_PORTS_ANNOTATION } from "../../api/ingress_ports.ts";
 import { parseAddress } from "../../api/ip.ts";
 import { addressesOf } from "../../api/kinds/core/node_addresses.ts";
 import { ingresses, nodes, secrets } from "../../api/resources.ts";
@@ -45,9 +46,8 @@ export function startAgentIngress(
       if (refusal.code === FORBIDDEN && !isReported) {
         printHowToAllow(context);
         isReported = true;
-        if (traffic !== undefined) {
-          await traffic.feed.serve({ ingress: null }).then(() => withdraw(context));
-        }
+        await traffic?.feed.serve({ ingress: null });
+        await withdraw(context);
       }
       await sleep(clock, RETRY_MILLIS);
     }
@@ -67,7 +67,7 @@ export function startAgentIngress(
     isOver = true;
     if (stops.length === 0) return;
     // This must not wait for an unavailable server: the node is not ready soon anyway.
-    if (traffic === undefined) await within(clock, withdraw(context), LONGEST_GOODBYE_MILLIS);
+    if (traffic === undefined) await within(clock, withdraw(context, true), LONGEST_GOODBYE_MILLIS);
     await Promise.all(stops.map((stop) => stop()));
   };
 }
@@ -93,10 +93,17 @@ function printHowToAllow({ nodeName, print }: Context): void {
   );
 }
 
-/** Removes the node from the statuses of Ingresses. */
-export async function withdraw({ client, nodeName: name }: NodeContext): Promise<void> {
+/**
+ * Removes the node from the statuses of Ingresses.
+ * @param keepsPorts true if it will serve again
+ */
+export async function withdraw(
+  { client, nodeName: name }: NodeContext,
+  keepsPorts = false,
+): Promise<void> {
+  const ports = keepsPorts ? {} : { [INGRESS_PORTS_ANNOTATION]: null };
   const body = {
-    metadata: { labels: { [LABEL]: null }, annotations: { [INGRESS_PROBLEM]: null } },
+    metadata: { labels: { [LABEL]: null }, annotations: { [INGRESS_PROBLEM]: null, ...ports } },
   };
   await client.patch(nodes, { name }, { type: "application/merge-patch+json", body }).catch(
     () => {},
@@ -111,6 +118,7 @@ function followServing({ client, clock, nodeName }: Context) {
   // The proxy reads these arrays for each plan, so they are changed in place.
   const addresses: string[] = [];
   const nodeAddresses: string[] = [];
+  const ownAddresses: string[] = [];
   let leader: string | undefined;
   let report = () => {};
   const informer = new Informer<Node>({ client, clock, resource: nodes });
@@ -120,12 +128,15 @@ function followServing({ client, clock, nodeName }: Context) {
     leader = serving.leader;
     addresses.splice(0, Infinity, ...serving.addresses);
     nodeAddresses.splice(0, Infinity, ...serving.nodeAddresses);
+    const own = informer.lister.get({ name: nodeName });
+    ownAddresses.splice(0, Infinity, ...own === undefined ? [] : addressesOf(own));
     report();
   });
   informer.start();
   return {
     addresses,
     nodeAddresses,
+    ownAddresses,
     isLeading: () => leader === nodeName,
     whenSynced: () => informer.whenSynced(),
     /** @param action plans the routes and writes the statuses again */

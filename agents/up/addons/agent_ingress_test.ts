@@ -43,7 +43,9 @@ Deno.test("the command that lets a node serve is shown once, and not while the s
     idleTimeout: 75,
     trustedProxies: [],
   }, {
-    client: { list: () => Promise.reject(error) } as Partial<Client> as Client,
+    client: { list: () => Promise.reject(error), patch: () => Promise.reject(error) } as Partial<
+      Client
+    > as Client,
     clock,
     log: (_, message) => assert.fail(message),
     nodeName: "n1",

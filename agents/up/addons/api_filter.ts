@@ -2,13 +2,13 @@
  * Drops the packets of other machines to the address at which the API server of `balsa up` serves
  * pods. The server checks each connection too, because this table can be flushed.
  */
-import { foreignConfig } from "../../addons/network/host.ts";
 import { BRIDGE } from "../../addons/network/plan_pod_network.ts";
 import type { NodeSettings } from "../../flags/node_settings.ts";
 import type { Clock } from "../../machine/clock.ts";
 import type { Log } from "../../machine/log.ts";
 import { nftRunner, TableWatch } from "../../machine/nft.ts";
 import { SyncLoop } from "../../runtime/sync_loop.ts";
+import { hasOwnNetwork } from "./pod_network.ts";
 
 /** Followed by the port: a machine can run several clusters. */
 const TABLE_PREFIX = "ip balsa-api-";
@@ -26,7 +26,7 @@ export interface FilteredPort {
  */
 export async function keepApiFilter(
   { address, port }: FilteredPort,
-  { cniConfDir, podNetwork }: NodeSettings["network"],
+  network: NodeSettings["network"],
   { clock, log }: { readonly clock: Clock; readonly log: Log },
 ): Promise<() => Promise<void>> {
   const [nft, table] = [nftRunner(), TABLE_PREFIX + port];
@@ -35,7 +35,7 @@ export async function keepApiFilter(
   let applied = "";
   const sync = async () => {
     // Another network plugin can be installed at any time, and its devices are unknown.
-    const hasBridge = podNetwork !== "none" && await foreignConfig(cniConfDir) === null;
+    const hasBridge = await hasOwnNetwork(network);
     const from = hasBridge ? `!= { "lo", "${BRIDGE}" }` : `"${device}"`;
     if (from === applied && (await watch.lost()).length === 0) return;
     // `add` comes first, because nft can't delete a missing table.

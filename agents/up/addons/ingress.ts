@@ -2,7 +2,9 @@
  * The ingress proxy of a machine that runs pods, and its IngressClass. A port in use does not stop
  * `up`, and an existing class is not changed.
  */
+import { INGRESS_PORTS_ANNOTATION } from "../../api/ingress_ports.ts";
 import { parseBlock } from "../../api/ip.ts";
+import type { KubeObject } from "../../api/meta.ts";
 import { events, ingressClasses, nodes } from "../../api/resources.ts";
 import { ApiError } from "../../api/status.ts";
 import type { IngressClass } from "../../api/types.ts";
@@ -35,6 +37,8 @@ export interface IngressContext extends NodeContext {
     readonly addresses: readonly string[];
     /** Of all nodes, whether or not they serve. */
     readonly nodeAddresses?: readonly string[];
+    /** Of this machine. Default: `addresses`. */
+    readonly ownAddresses?: readonly string[];
     readonly isLeading: () => boolean;
   };
   /** Labels of the Node while it serves a port. */
@@ -64,8 +68,9 @@ export async function startIngress(
     async sync() {
       const text = describeIngress(ingress.state());
       if (text !== printed) print(printed = text);
-      if (text !== described) await describeNode(ingress.state(), context, recorder);
-      described = text;
+      const facts = `${text} ${ingress.state().streamPorts}`;
+      if (facts !== described) await describeNode(ingress.state(), context, recorder);
+      described = facts;
     },
     warn: (reason) => log("warn", "ingress: failed to update the Node", { reason }),
     retryMillis: RETRY_MILLIS,
@@ -82,6 +87,16 @@ export async function startIngress(
   };
 }
 
+/** For a new Node: its proxy starts last, and a waiting pod or Service would take the ports before. */
+export function withIngressPorts(node: KubeObject, settings: IngressSettings | null): KubeObject {
+  const ports = [settings?.httpPort, settings?.httpsPort].flatMap((port) =>
+    port ? `${port}/TCP` : []
+  );
+  if (ports.length === 0) return node;
+  const annotations = { ...node.metadata.annotations, [INGRESS_PORTS_ANNOTATION]: ports.join() };
+  return { ...node, metadata: { ...node.metadata, annotations } };
+}
+
 async function openIngress(
   settings: IngressSettings,
   { client, clock, clusterDomain, log, published, traffic }: IngressContext,
@@ -96,6 +111,7 @@ async function openIngress(
     isServed: traffic?.wasRunning,
     publishedAddresses: published.addresses,
     nodeAddresses: published.nodeAddresses,
+    ownAddresses: published.ownAddresses,
     isLeading: published.isLeading,
   });
   await ingress.ready;
@@ -103,14 +119,23 @@ async function openIngress(
 }
 
 async function describeNode(
-  { httpPort, httpsPort, problems }: ProxyState,
+  { httpPort, httpsPort, problems, streamPorts = [] }: ProxyState,
   { client, labels = [], nodeName: name }: IngressContext,
   recorder: EventRecorder,
 ): Promise<void> {
   const value = httpPort !== null || httpsPort !== null ? "true" : null;
+  const ports = [
+    ...[httpPort, httpsPort].flatMap((port) => port ? `${port}/TCP` : []),
+    ...streamPorts,
+  ];
+  // A proxy that restarts has no ports for a moment, in which a Service could take them.
+  const isKnown = value !== null || problems.length > 0;
   const metadata = {
     labels: Object.fromEntries(labels.map((label) => [label, value])),
-    annotations: { [INGRESS_PROBLEM]: problems.join(", ") || null },
+    annotations: {
+      [INGRESS_PROBLEM]: problems.join(", ") || null,
+      ...isKnown && { [INGRESS_PORTS_ANNOTATION]: ports.join() || null },
+    },
   };
   const patch = { type: "application/merge-patch+json", body: { metadata } } as const;
   const about = { ...await client.patch(nodes, { name }, patch), apiVersion: "v1", kind: "Node" };

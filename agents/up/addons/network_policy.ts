@@ -1,6 +1,7 @@
 /**
  * Network policies for the pods of this machine, in force before a pod's first container starts.
  */
+import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { openGuard } from "../../addons/network_policy/guard.ts";
 import type { SavedPods } from "../../addons/network_policy/local_pods.ts";
@@ -10,17 +11,20 @@ import type { Log } from "../../machine/log.ts";
 import { runProgram } from "../../machine/program.ts";
 import { readOrSetAside, writeDurably } from "../../kubelet/durable_file.ts";
 import { networkPolicies } from "../../api/rows/networking.ts";
+import { namespaces, pods } from "../../api/resources.ts";
+import { ApiError } from "../../api/status.ts";
+import type { Client } from "../../client/client.ts";
+import type { NodeSettings } from "../../flags/node_settings.ts";
 import { createHttpsClient } from "../../client/https.ts";
 import type { ContainerRuntime } from "../../kubelet/runtime_port.ts";
-import { type NetworkHost, networkHost } from "../../addons/network/host.ts";
+import { CONFIG_FILE, type NetworkHost, networkHost } from "../../addons/network/host.ts";
 import { runNetworkPolicy, type RunningNetworkPolicy } from "../../addons/network_policy/run.ts";
 import { findNft, nftRunner } from "../../machine/nft.ts";
 import { PeriodicTasks } from "../../runtime/periodic_tasks.ts";
 import { StartupError } from "../../machine/startup_error.ts";
 import { type NodeContext, readKubeconfig } from "../processes/component.ts";
-import { CNI_DIRECTORY } from "./pod_network.ts";
+import { CNI_DIRECTORY, hasOwnNetwork } from "./pod_network.ts";
 import type { Part } from "../progress.ts";
-import { reachServer } from "../processes/reach_server.ts";
 import { wrapRuntime } from "./wrap_runtime.ts";
 import { findBridgePorts } from "../../machine/netlink/bridge_ports.ts";
 
@@ -33,29 +37,48 @@ interface PolicyContext extends NodeContext {
   readonly root: string;
   /** From `resumeGuard`. */
   readonly guard?: Guard;
+  readonly parts: Part[];
+  readonly print: (line: string) => void;
 }
 
 export interface GuardedRuntime {
   readonly runtime: ContainerRuntime;
-  /** Problems for the user; empty = none. */
-  readonly problems: readonly string[];
   stop(): Promise<void>;
 }
 
-/** @returns the runtime, whose sandboxes are ready only when their policies are enforced */
+/**
+ * @returns the runtime, whose sandboxes are ready only when their policies are enforced
+ * Errors: rejects with StartupError if they can't be, unless pods have another network.
+ */
 export async function startNetworkPolicy(
   runtime: ContainerRuntime,
+  { network, networkPolicy }: Pick<NodeSettings, "network" | "networkPolicy">,
   context: PolicyContext,
 ): Promise<GuardedRuntime> {
+  const kubeconfig = typeof networkPolicy === "string" ? null : networkPolicy.kubeconfig;
+  const client = kubeconfig === null ? context.client : await openAccount(kubeconfig, context);
+  const isRequired = kubeconfig !== null || await hasOwnNetwork(network);
   const { problem } = await findNft();
-  if (problem !== null) {
-    const problems = [`NetworkPolicies are not enforced: ${problem}`];
-    return { runtime, problems, stop: () => Promise.resolve() };
+  // Without `nft` the pod network is not set up either, but that of an earlier run stays.
+  const runsPods = problem === null || kubeconfig !== null ||
+    existsSync(join(network.cniConfDir ?? CNI_DIRECTORY, CONFIG_FILE));
+  const obstacle = problem === null
+    ? await findRefusal(client)
+    : new StartupError(problem, "install nftables, and run as root");
+  if (obstacle !== null) {
+    if (isRequired && runsPods) throw unenforced(obstacle.message, obstacle.advice);
+    context.print(`NetworkPolicies are not enforced: ${obstacle.message}`);
+    return { runtime, stop: () => Promise.resolve() };
   }
   const host = networkHost(CNI_DIRECTORY);
-  const settings = await filterBridges(host, context);
+  // With another network, a failure occurs again in the first check, which reports it.
+  await host.filterBridges().catch(async ({ message }: Error) => {
+    if (await hasOwnNetwork(network)) throw unenforced(message, "correct that");
+  });
+  const settings = keepBridgesFiltered(host, context);
   const policies = await runNetworkPolicy({
     ...context,
+    client,
     nft: nftRunner(),
     findPorts: findBridgePorts,
     guard: context.guard ?? await openGuard(),
@@ -81,7 +104,7 @@ export async function startNetworkPolicy(
     settings.stop();
     await policies.stop();
   };
-  return { runtime: guard(runtime, { admit }), problems: [], stop };
+  return { runtime: guard(runtime, { admit }), stop };
 }
 
 /**
@@ -116,17 +139,15 @@ function readPods(root: string, log: Log): Promise<SavedPods | null> {
   );
 }
 
-/** Sets the kernel parameters with which packets between pods on one bridge pass nftables. */
-async function filterBridges(
+/** Restores the kernel parameters with which packets between pods on one bridge pass nftables. */
+function keepBridgesFiltered(
   host: NetworkHost,
   { clock, log }: NodeContext,
-): Promise<PeriodicTasks> {
+): PeriodicTasks {
   const tasks = new PeriodicTasks({
     clock,
     warn: (message, reason) => log("warn", message, { reason }),
   });
-  // A failure here occurs again in the first check, which reports it.
-  await host.filterBridges().catch(() => {});
   tasks.repeat(
     "NetworkPolicies between pods of this node might not be enforced",
     5_000,
@@ -140,35 +161,36 @@ async function filterBridges(
   return tasks;
 }
 
-/**
- * The same for `balsa kubelet`, whose account must not list all pods: it uses another one.
- * @param kubeconfig file of that account
- * Errors: rejects with StartupError.
- */
-export async function guardByKubeconfig(
-  runtime: ContainerRuntime,
-  kubeconfig: string,
-  { parts, print, ...context }: Omit<PolicyContext, "client"> & {
-    readonly parts: Part[];
-    readonly print: (line: string) => void;
-  },
-): Promise<GuardedRuntime> {
+/** Errors: rejects with StartupError. */
+async function openAccount(kubeconfig: string, { parts }: PolicyContext): Promise<Client> {
   const options = await readKubeconfig(kubeconfig);
   const client = createHttpsClient({ ...options, userAgent: "network-policy", protobuf: true });
   parts.push({ name: "client", stop: () => client.close() });
-  await reachServer(client, {
-    resource: networkPolicies,
-    target: { namespace: "default", name: "default" },
-    action: "read network policies",
-    clock: context.clock,
-    print,
-  });
-  const guarded = await startNetworkPolicy(runtime, { ...context, client });
-  const [problem] = guarded.problems;
-  if (problem !== undefined) {
-    throw new StartupError(problem, "or start without --network-policy-kubeconfig");
+  return client;
+}
+
+/** The informers would wait forever without these permissions. Errors: rejects with other ApiErrors. */
+async function findRefusal(client: Client): Promise<StartupError | null> {
+  try {
+    await Promise.all(
+      [namespaces, pods, networkPolicies].map((one) => client.list(one, { limit: 1 })),
+    );
+    return null;
+  } catch (error) {
+    if (!(error instanceof ApiError && [401, 403].includes(error.code))) throw error;
+    return new StartupError(
+      error.message,
+      "let its account list and watch pods, namespaces, nodes and NetworkPolicies: balsa token create " +
+        "on a server grants this to all nodes, and balsa kubelet takes another account by --network-policy-kubeconfig",
+    );
   }
-  return guarded;
+}
+
+function unenforced(reason: string, advice: string): StartupError {
+  return new StartupError(
+    `this node can't enforce NetworkPolicies: ${reason}`,
+    `${advice}; or run pods without policies, by --network-policy none`,
+  );
 }
 
 /** The kubelet starts containers in a sandbox when `runSandbox` has resolved. */

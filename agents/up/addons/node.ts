@@ -8,8 +8,8 @@ import { MAX_PODS, newNode } from "../../kubelet/node/node.ts";
 import { contextOf, type NodeComponent } from "../node/starting_node.ts";
 import { startAgentIngress, withdraw } from "./agent_ingress.ts";
 import { isOwnDns, startClusterDns } from "./cluster_dns.ts";
-import { startIngress } from "./ingress.ts";
-import { guardByKubeconfig, startNetworkPolicy } from "./network_policy.ts";
+import { startIngress, withIngressPorts } from "./ingress.ts";
+import { startNetworkPolicy } from "./network_policy.ts";
 import { CNI_DIRECTORY, startPodNetwork } from "./pod_network.ts";
 import { stopUnits } from "./traffic/units.ts";
 import { startTraffic } from "./traffic/start.ts";
@@ -17,10 +17,15 @@ import { serviceUnit } from "../../machine/service_manager.ts";
 
 export const ADDONS_BEFORE_KUBELET: readonly NodeComponent[] = [
   {
+    name: "end of an earlier ingress proxy",
+    // `balsa kubelet`, which has no choice of DNS, never runs one.
+    isWanted: ({ dns, ingress }) => dns !== null && ingress === null,
+    start: (_, node) => withdraw(contextOf(node, "ingress")).then(() => () => {}),
+  },
+  {
     name: "traffic service",
     isWanted: () => serviceUnit() === "balsa-agent",
     async start({ dns, ingress }, node) {
-      if (ingress === null) await withdraw(contextOf(node, "ingress"));
       if (ingress === null && !isOwnDns(dns)) await stopUnits();
       else node.traffic = await startTraffic([node.clusterDomain, ingress], node);
       const feed = node.traffic?.feed;
@@ -36,22 +41,20 @@ export const ADDONS_BEFORE_KUBELET: readonly NodeComponent[] = [
   {
     name: "network policies",
     isWanted: ({ networkPolicy }) => networkPolicy !== "none",
-    async start({ networkPolicy }, node) {
-      const context = { ...contextOf(node, "network-policy"), root: node.root, guard: node.guard };
-      const guarded = typeof networkPolicy === "string"
-        ? await startNetworkPolicy(node.runtime, context)
-        : await guardByKubeconfig(node.runtime, networkPolicy.kubeconfig, { ...node, ...context });
+    async start(settings, node) {
+      const context = { ...node, ...contextOf(node, "network-policy") };
+      const guarded = await startNetworkPolicy(node.runtime, settings, context);
       node.runtime = guarded.runtime;
-      guarded.problems.forEach(node.print);
       return () => guarded.stop();
     },
   },
   {
     name: "pod network",
-    async start({ network }, node) {
-      const object = newNode(node.identity, node.facts);
+    async start({ ingress, network }, node) {
+      const object = withIngressPorts(newNode(node.identity, node.facts), ingress);
       const context = {
         ...contextOf(node, "kubelet"),
+        proxyClient: node.clientOf("kube-proxy"),
         node: object,
         runtime: node.runtime,
         hasTrafficService: node.traffic !== undefined,

@@ -11,7 +11,7 @@ import { registerNode } from "../../kubelet/node/node.ts";
 import type { ContainerRuntime } from "../../kubelet/runtime_port.ts";
 import type { PodNetworkChoice } from "../../flags/network_flags.ts";
 import { firewallKeeper } from "../../addons/network/firewall/host.ts";
-import { type NetworkHost, networkHost } from "../../addons/network/host.ts";
+import { foreignConfig, type NetworkHost, networkHost } from "../../addons/network/host.ts";
 import { TUNNEL_ANNOTATION, TUNNEL_KIND } from "../../addons/network/node_facts.ts";
 import { choosesTunnel } from "../../addons/network/plan_tunnel.ts";
 import { runPodNetwork } from "../../addons/network/run.ts";
@@ -32,6 +32,8 @@ export const CNI_DIRECTORY = "/etc/cni/net.d";
 
 export interface PodNetworkContext {
   readonly client: Client;
+  /** Of an account that can watch ServiceCIDRs and EndpointSlices. Default: `client`. */
+  readonly proxyClient?: Client;
   readonly clock: Clock;
   /** The Node object for its registration. */
   readonly node: KubeObject;
@@ -58,6 +60,13 @@ const WIREGUARD_PORT = 51_820;
  */
 const LONGEST_WAIT_MILLIS = 3_000;
 const POLL_MILLIS = 50;
+
+/** True unless the flags or the runtime's directory select another network. */
+export async function hasOwnNetwork(
+  { cniConfDir = CNI_DIRECTORY, podNetwork }: PodNetworkSettings,
+): Promise<boolean> {
+  return podNetwork !== "none" && await foreignConfig(cniConfDir) === null;
+}
 
 /**
  * Sets up the pod network before the kubelet starts, so that its first report has the condition
@@ -97,6 +106,7 @@ export async function startPodNetwork(
     client,
     clock,
     log,
+    proxyClient: context.proxyClient,
     nodeName: name,
     host,
     encryption,

@@ -93,9 +93,11 @@ systemTest("a fresh machine runs pods that are reachable through Services", NEED
     running.push(cluster);
     const kubectl = kubectlOn("node", cluster.kubeconfig);
     await startWeb(kubectl);
-    for (const url of [`http://${ADDRESS}:30080`, "http://10.96.0.80"]) {
-      await t.step(`another machine reaches ${url}`, () => askWeb(url));
-    }
+    await t.step("another machine reaches the node port", () => askWeb(`http://${ADDRESS}:30080`));
+    await t.step("as a trusted source, it also reaches the cluster IP", async () => {
+      await kubectl("annotate nodes --all balsa.dev/trusted-sources=192.0.2.2");
+      await askWeb("http://10.96.0.80");
+    });
     await t.step("the health check for load balancers succeeds", async () => {
       const health = [requireTool("curl"), "-s", `http://${ADDRESS}:10256/healthz`];
       assert.match(await runOn("client", health), /"nodeEligible":true/);

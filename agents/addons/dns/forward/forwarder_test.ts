@@ -14,7 +14,6 @@ import {
   TYPE,
 } from "../wire/message.ts";
 import { type Exchange, Forwarder } from "./forwarder.ts";
-import { isNear } from "./is_near.ts";
 import { nameServers } from "./resolv_conf.ts";
 
 const QUERY: Query = {
@@ -177,13 +176,6 @@ Deno.test("every spelling of a name server gives the address that responds", () 
   for (const [written, address] of Object.entries(responders)) {
     assert.deepEqual(nameServers(`nameserver ${written}`), [{ address, port: 53 }]);
   }
-});
-
-Deno.test("only clients with private addresses can have queries forwarded", () => {
-  const near = ["127.0.0.1", "10.1.2.3", "172.31.0.1", "192.168.1.1", "100.64.0.1", "169.254.1.1"];
-  near.push("::1", "fd00::1", "fe80::1%eth0", "::ffff:10.0.0.1");
-  const far = ["8.8.8.8", "172.32.0.1", "100.128.0.1", "2001:db8::1", "::ffff:8.8.8.8", ""];
-  assert.deepEqual([...near, ...far].filter(isNear), near);
 });
 
 /** As `servers`, but a server that does not respond takes the whole timeout. */

@@ -5,6 +5,8 @@ import type { Ingress, IngressClass } from "../../../api/types.ts";
 import { objectKey } from "../../../client/lister.ts";
 import { type GatewayHosts, type RoutingTable, tableOf } from "../routes.ts";
 import { isOurs } from "./classes.ts";
+import { withClusterLocal } from "./cluster_local.ts";
+import { type ReservedHosts, withoutReservedHosts } from "./reserved_hosts.ts";
 import { withoutExternalNames } from "./external_names.ts";
 import { Canaries } from "./plan_canary.ts";
 import { planIngress, type Planned, routesOf } from "./plan_ingress.ts";
@@ -28,6 +30,7 @@ export interface TableInput {
   readonly serviceOf?: ServiceOf;
   /** As in `BackendContext`. */
   readonly externalNamespaces?: ReadonlySet<string>;
+  readonly clusterDomain?: string;
   /** Plans that still hold, as few of many ingresses change at a time; absent = none do. */
   readonly known?: WeakMap<Ingress, Planned>;
   /** Addresses or names of the proxy in statuses. */
@@ -45,6 +48,7 @@ export interface PlannedTable {
 /** Routes and certificates from other kinds than Ingress. */
 export interface OtherRoutes {
   readonly hosts?: GatewayHosts;
+  readonly reserved?: ReservedHosts;
   readonly certificates: readonly CertificateRef[];
   readonly statuses: readonly StatusChange[];
 }
@@ -57,9 +61,15 @@ export function planTable(
 ): PlannedTable {
   const { addresses, classes, ingresses, known, secretOf, serviceOf = () => undefined } = input;
   const context = { ...input, serviceOf };
+  const { reserved = new Map() } = others;
+  const restricted = (ingress: Ingress): Planned => {
+    const own = withClusterLocal(planOnce(ingress, secretOf, known), input.clusterDomain);
+    const open = withoutReservedHosts(own, ingress.metadata.namespace ?? "", reserved);
+    return withoutExternalNames(open, context);
+  };
   const ours = ingresses.filter((one) => isOurs(one, classes)).sort(byAge);
   const planned = extendProtections(
-    ours.map((one) => [one, withoutExternalNames(planOnce(one, secretOf, known), context)]),
+    ours.map((one) => [one, restricted(one)]),
     serviceOf,
   );
   const canaries = new Canaries();

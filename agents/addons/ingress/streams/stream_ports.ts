@@ -6,6 +6,9 @@ import { once } from "node:events";
 import { createServer, type Socket } from "node:net";
 import { keepAccepting } from "../../../../store/base/node_server.ts";
 import { SyncLoop } from "../../../runtime/sync_loop.ts";
+import { bareAddress } from "../../../../store/base/wildcard.ts";
+import { isUnspecified } from "../../../api/ip.ts";
+import { isInAudience } from "../routes.ts";
 import { portProblem } from "../listen.ts";
 import { forwardConnection, peekServerName, type StreamParts } from "./connections.ts";
 import { serveDatagrams } from "./datagrams.ts";
@@ -16,6 +19,8 @@ export interface StreamPortsOptions extends StreamParts {
   readonly listenAddress: string;
   /** True if another process of this user can open the TCP ports as well. */
   readonly isShared?: boolean;
+  /** True for the address of a pod or a node. */
+  readonly isMember: (address: string) => boolean;
   /** Called when a port could not be opened, or was opened after that. */
   readonly onProblems: () => void;
 }
@@ -26,13 +31,13 @@ const RETRY_MILLIS = 10_000;
 
 export class StreamPorts {
   /** Why a port can't be opened, by `socketKey`. */
-  readonly problems = new Map<string, string>();
+  problems: ReadonlyMap<string, string> = new Map();
   readonly #options: StreamPortsOptions;
   readonly #loop: SyncLoop;
   #wanted = new Map<string, StreamPort>();
   /** TLS routes of the HTTPS port, which is opened by others. */
   #shared: readonly StreamRoute[] = [];
-  /** Functions that close the open ports. */
+  /** Functions that close the open sockets, by `socketKey` and address. */
   readonly #open = new Map<string, () => void>();
   readonly #clients = new Set<Socket>();
 
@@ -44,6 +49,8 @@ export class StreamPorts {
       warn: (reason) => options.log("failed to open a listener; trying again", { reason }),
       retryMillis: FIRST_RETRY_MILLIS,
       longestRetryMillis: RETRY_MILLIS,
+      // The machine can get a Gateway's address at any time.
+      checkMillis: RETRY_MILLIS,
     });
   }
 
@@ -68,9 +75,16 @@ export class StreamPorts {
    * @returns whether it was taken
    */
   takeShared(socket: Socket, name: string, isHttps: (host: string) => boolean): boolean {
-    const route = findStreamRoute(this.#shared, name, isHttps);
+    const route = findStreamRoute(this.#offered(this.#shared, socket), name, isHttps);
     if (route !== undefined) forwardConnection(this.#track(socket), route, this.#options, name);
     return route !== undefined;
+  }
+
+  /** @returns the ports that are open, such as `5432/TCP` */
+  get open(): readonly string[] {
+    const keys = new Set(this.#open.keys().map((name) => name.split(" ", 2).join(" ")));
+    return [...this.#wanted].filter(([key]) => keys.has(key))
+      .map(([, { port, protocol }]) => `${port}/${protocol === "UDP" ? "UDP" : "TCP"}`);
   }
 
   /** @param graceMillis time for open connections to end */
@@ -85,27 +99,35 @@ export class StreamPorts {
   /** Errors: rejects if a port can't be opened, after the others were. */
   async #sync(): Promise<void> {
     const before = JSON.stringify([...this.problems]);
-    for (const key of new Set([...this.#open.keys(), ...this.problems.keys()])) {
-      if (this.#wanted.has(key)) continue;
-      this.#open.get(key)?.();
-      this.#open.delete(key);
-      this.problems.delete(key);
+    const sockets = new Map(
+      [...this.#wanted].flatMap(([key, port]) =>
+        this.#hostnamesOf(port).map((hostname) => [`${key} ${hostname}`, { hostname, key, port }])
+      ),
+    );
+    for (const [name, close] of this.#open) {
+      if (!sockets.has(name) && this.#open.delete(name)) close();
     }
-    for (const [key, port] of this.#wanted) {
-      if (this.#open.has(key)) continue;
+    const problems = new Map<string, string>();
+    for (const [name, { hostname, key, port }] of sockets) {
+      if (this.#open.has(name)) continue;
       try {
-        this.#open.set(key, await this.#listen(key, port));
-        this.problems.delete(key);
+        this.#open.set(name, await this.#listen(key, hostname, port));
       } catch (error) {
-        this.problems.set(key, portProblem(port.port, error as Error).message);
+        const isElsewhere = port.addresses && (error as { code?: string }).code === "EADDRNOTAVAIL";
+        if (!isElsewhere) problems.set(key, portProblem(port.port, error as Error).message);
       }
     }
+    this.problems = problems;
     if (JSON.stringify([...this.problems]) !== before) this.#options.onProblems();
     if (this.problems.size > 0) throw new Error([...this.problems.values()].join("; "));
   }
 
-  async #listen(key: string, { port, protocol }: StreamPort): Promise<() => void> {
-    const { isShared: reusePort, listenAddress: hostname } = this.#options;
+  async #listen(
+    key: string,
+    hostname: string,
+    { port, protocol }: StreamPort,
+  ): Promise<() => void> {
+    const { isShared: reusePort } = this.#options;
     if (protocol === "UDP") {
       const routeOf = () => this.#wanted.get(key)?.routes[0];
       return await serveDatagrams({ hostname, port }, routeOf, this.#options);
@@ -123,13 +145,26 @@ export class StreamPorts {
   #take(key: string, socket: Socket): void {
     const { protocol, routes = [] } = this.#wanted.get(key) ?? {};
     const forward = (name: string) => {
-      const route = findStreamRoute(routes, name);
+      const route = findStreamRoute(this.#offered(routes, socket), name);
       if (route === undefined) socket.destroy();
       else forwardConnection(socket, route, this.#options, name);
     };
     this.#track(socket);
     if (protocol === "TLS") peekServerName(socket, this.#options.clock, forward);
     else forward("");
+  }
+
+  #offered(routes: readonly StreamRoute[], socket: Socket): readonly StreamRoute[] {
+    if (!routes.some(({ addresses, isClusterLocal }) => addresses || isClusterLocal)) return routes;
+    const localAddress = bareAddress(socket.localAddress ?? "");
+    const isMember = this.#options.isMember(socket.remoteAddress ?? "");
+    return routes.filter((route) => isInAudience(route, { isMember, localAddress }));
+  }
+
+  #hostnamesOf({ addresses }: StreamPort): readonly string[] {
+    const { listenAddress } = this.#options;
+    return addresses?.filter((one) => isUnspecified(listenAddress) || one === listenAddress) ??
+      [listenAddress];
   }
 
   #track(socket: Socket): Socket {

@@ -1,7 +1,7 @@
 /** PURE. Routes of connections and datagrams, which are forwarded without being read. */
-import type { WeightedBackend } from "../routes.ts";
+import type { Audience, WeightedBackend } from "../routes.ts";
 
-export interface StreamRoute {
+export interface StreamRoute extends Audience {
   /** `TCPRoute shop/db`, for messages. */
   readonly owner: string;
   /** Server name of a TLS client; "" = any, `*.example.com` = any name below it. */
@@ -14,6 +14,8 @@ export interface StreamRoute {
 export interface StreamPort {
   readonly protocol: "TCP" | "TLS" | "UDP";
   readonly port: number;
+  /** The only addresses to bind, if this machine has them; absent = all. */
+  readonly addresses?: readonly string[];
   /** Of two with the same host, the first one applies. */
   readonly routes: readonly StreamRoute[];
 }

@@ -8,6 +8,9 @@ import type { BackendTls } from "../../http/dial.ts";
 import type { GatewayHosts, WeightedBackend } from "../../routes.ts";
 import { socketKey, type StreamPort, type StreamRoute } from "../../streams/stream_routes.ts";
 import type { CertificateRef, StatusChange } from "../planned.ts";
+import { isClusterHost } from "../cluster_local.ts";
+import type { ReservedHosts } from "../reserved_hosts.ts";
+import { type MachineAddresses, servedAddresses } from "./gateway_addresses.ts";
 import { ListenerHosts } from "./listener_hosts.ts";
 import { planBackend, planHttpRoute, type RouteContext } from "./plan_http_route.ts";
 import {
@@ -46,10 +49,14 @@ export interface GatewayInput
   readonly grants: readonly ReferenceGrant[];
   /** Of all nodes, also of those whose proxy is stopped. Default: none. */
   readonly nodeAddresses?: readonly string[];
+  /** Default: no address is translated. */
+  readonly machine?: MachineAddresses;
+  readonly clusterDomain?: string;
 }
 
 export interface PlannedGateways {
   readonly hosts?: GatewayHosts;
+  readonly reserved?: ReservedHosts;
   readonly streams: readonly StreamPort[];
   readonly certificates: readonly CertificateRef[];
   readonly statuses: readonly StatusChange[];
@@ -79,12 +86,13 @@ export function planGateways(input: GatewayInput): PlannedGateways {
       allowsNamespace(spec.allowedListeners?.namespaces ?? {}, { namespace, own }, input)
     );
     const refusal = refusalOfGateway(gateway, byName.get(spec.gatewayClassName)!, known);
-    return { gateway, sets, allowed, refusal };
+    const addresses = servedAddresses(gateway, input.machine ?? { interfaces: [], published: [] });
+    return { gateway, sets, allowed, refusal, addresses };
   });
   const listeners = planListeners(
-    families.flatMap(({ allowed, gateway, refusal }) =>
+    families.flatMap(({ addresses, allowed, gateway, refusal }) =>
       [gateway, ...allowed].flatMap((owner) =>
-        owner.spec.listeners.map((listener) => ({ gateway, owner, listener, refusal }))
+        owner.spec.listeners.map((listener) => ({ gateway, owner, listener, refusal, addresses }))
       )
     ),
     context,
@@ -110,6 +118,7 @@ export function planGateways(input: GatewayInput): PlannedGateways {
   }
   return {
     hosts: draft.hosts.finish(),
+    reserved: draft.hosts.reserved(),
     streams: [...draft.streams.values()],
     certificates: listeners.filter((one) => one.isServed).flatMap((one) => one.certificates),
     statuses: statuses.changes,
@@ -138,9 +147,10 @@ class Draft {
     this.#context = context;
     this.#statuses = statuses;
     this.#policies = byAge(context.policies);
-    for (const { isServed, listener: { port, protocol } } of listeners) {
+    for (const { addresses, isServed, listener: { port, protocol } } of listeners) {
       if (!isServed || (protocol !== "TCP" && protocol !== "TLS" && protocol !== "UDP")) continue;
-      this.streams.set(socketKey({ port, protocol }), { port, protocol, routes: [] });
+      const bound = protocol === "TLS" ? {} : { addresses };
+      this.streams.set(socketKey({ port, protocol }), { port, protocol, routes: [], ...bound });
     }
   }
 
@@ -167,9 +177,11 @@ class Draft {
     const { attached } = this.#statuses;
     for (const listener of hosts.keys()) attached.set(listener, (attached.get(listener) ?? 0) + 1);
     const served = [...hosts].filter(([{ isServed }]) => isServed);
+    const isClusterLocal = [...route.spec.hostnames ?? [], ...hosts.values()].flat()
+      .some((host) => isClusterHost(host, this.#context.clusterDomain));
     const unresolved = kind === "HTTPRoute"
-      ? this.#addHttp(route, served)
-      : this.#addStream(kind, route, served);
+      ? this.#addHttp(route, served, isClusterLocal)
+      : this.#addStream(kind, route, served, isClusterLocal);
     const ignored = ignoredOfRoute(route);
     const isHidden = ([listener, names]: Served[number]): boolean =>
       names.every((host) => this.hosts.isHidden(host, listener));
@@ -194,7 +206,7 @@ class Draft {
   }
 
   /** @returns the first reference that can't be resolved */
-  #addHttp(route: RouteObject, served: Served): Finding | undefined {
+  #addHttp(route: RouteObject, served: Served, isClusterLocal: boolean): Finding | undefined {
     const { routes, unresolved: [first] } = planHttpRoute(route, this.#context);
     for (const [listener, attached] of served) {
       const { clientCheck, gateway } = listener;
@@ -204,24 +216,32 @@ class Draft {
         const policy = clientCheck?.isRequired
           ? { ...rule.policy, verifiedBy: clientCheck.id }
           : rule.policy;
-        for (const host of hosts) this.hosts.add({ ...rule, backends, policy, host }, listener);
+        for (const host of hosts) {
+          this.hosts.add({ ...rule, backends, policy, host, isClusterLocal }, listener);
+        }
       }
     }
     return first && [first.reason, first.message];
   }
 
-  #addStream(kind: RouteKind, route: RouteObject, served: Served): Finding | undefined {
+  #addStream(
+    kind: RouteKind,
+    route: RouteObject,
+    served: Served,
+    isClusterLocal: boolean,
+  ): Finding | undefined {
     const { metadata: { name, namespace = "" }, spec: { rules = [] } } = route;
     const planned = rules.flatMap((rule) => rule.backendRefs ?? [])
       .map((ref) => planBackend(ref, { kind, namespace }, this.#context));
     const plain = planned.map(({ backend }) => backend);
-    for (const [{ gateway, listener }, hosts] of served) {
+    for (const [{ addresses, gateway, listener }, hosts] of served) {
       const isTerminated = listener.protocol === "TLS" && listener.tls?.mode !== "Passthrough";
       const backends = isTerminated ? this.#secured(plain, gateway) : plain;
       const owner = `${kind} ${namespace}/${name}`;
       const { routes } = this.streams.get(socketKey(listener))!;
       for (const host of kind === "TLSRoute" ? hosts : [""]) {
-        routes.push({ owner, host, isTerminated, backends });
+        const audience = kind === "TLSRoute" && { addresses, isClusterLocal };
+        routes.push({ owner, host, isTerminated, backends, ...audience });
       }
     }
     const problem = planned.find((one) => one.problem !== null)?.problem;

@@ -283,7 +283,6 @@ Deno.test("a field that can't be applied is named in a condition", () => {
   check(/InvalidParameters/, false, { spec: { infrastructure: { parametersRef } } });
   check(/AddressNotUsable/, false, { spec: { addresses: [{ value: "10.9.0.1" }] } });
   check(/UnsupportedAddress/, false, { spec: { addresses: [{ type: "NamedAddress" }] } });
-  check(/addresses: /, true, { spec: { addresses: [{ value: "192.0.2.1" }] } });
   check(/infrastructure: /, true, { spec: { infrastructure: { labels: { a: "b" } } } });
   check(/defaultScope: /, true, { spec: { defaultScope: "All" } });
   const tls = { ...HTTPS.tls, options: { "a.example/version": "1.3" } };
@@ -301,7 +300,7 @@ Deno.test("a Gateway is served while nodes that it names are stopped, and report
   const nodeAddresses = ["192.0.2.1", "192.0.2.2", "192.0.2.3"];
   const unusable = "Accepted Programmed=AddressNotUsable";
   const cases: readonly (readonly [named: string[], isServed: boolean, string, RegExp])[] = [
-    [["192.0.2.1"], true, "Accepted Programmed ", /^$/],
+    [["192.0.2.1"], true, "Accepted Programmed", /^$/],
     [["192.0.2.1", "192.0.2.2"], true, unusable, /publishes 192.0.2.2;/],
     [["192.0.2.2", "192.0.2.3"], true, unusable, /publishes 192.0.2.2, 192.0.2.3;/],
     [["10.9.0.1", "192.0.2.1"], true, unusable, /publishes 10.9.0.1;/],

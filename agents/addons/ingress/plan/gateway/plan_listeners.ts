@@ -36,6 +36,8 @@ export interface OwnedListener {
   /** The Gateway itself, or one of its ListenerSets. */
   readonly owner: Gateway | ListenerSet;
   readonly listener: Listener;
+  /** The local addresses at which it is served; absent = all. */
+  readonly addresses?: readonly string[];
   /** Why no listener of the Gateway is served. */
   readonly refusal?: Finding;
 }

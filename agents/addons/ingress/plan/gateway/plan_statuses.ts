@@ -7,6 +7,7 @@ import { datedCondition } from "../../../../api/conditions.ts";
 import { equalJson } from "../../../../api/json_values.ts";
 import type { KubeObject } from "../../../../api/meta.ts";
 import type { StatusChange } from "../planned.ts";
+import { publishedFor } from "./gateway_addresses.ts";
 import { conditionOf, type PlannedListener } from "./plan_listeners.ts";
 import {
   type Condition,
@@ -98,7 +99,9 @@ export class Statuses {
     // Definitions before 1.5 would drop the field, so that the status would always differ.
     const hasSets = spec.allowedListeners !== undefined || (status?.attachedListenerSets ?? 0) > 0;
     this.#add("gateways", gateway, {
-      addresses: this.#context.addresses.slice(0, MAX_ADDRESSES).map((value) => ({
+      addresses: publishedFor(gateway, this.#context.addresses).slice(0, MAX_ADDRESSES).map((
+        value,
+      ) => ({
         type: /^[\d.]+$|:/.test(value) ? "IPAddress" : "Hostname",
         value,
       })),

@@ -69,7 +69,7 @@ export function refusalOfGateway(
   if (infrastructure?.parametersRef !== undefined) {
     return ["InvalidParameters", "infrastructure.parametersRef is not supported: remove it"];
   }
-  const advice = "all Gateways share the proxy's addresses; remove spec.addresses";
+  const advice = "name an address of the proxy, or remove spec.addresses";
   for (const { type = "IPAddress" } of addresses) {
     if (type !== "IPAddress" && type !== "Hostname") {
       return ["UnsupportedAddress", `the type ${type} is not supported: ${advice}`];
@@ -102,11 +102,8 @@ function addressesBeyond({ spec }: Gateway, others: readonly string[]): string[]
 }
 
 export function ignoredOfGateway({ spec }: Gateway): string[] {
-  const { addresses = [], defaultScope = "None", infrastructure: own } = spec;
+  const { defaultScope = "None", infrastructure: own } = spec;
   return keysOfTrue({
-    "addresses: the proxy serves Gateways at all of its addresses": addresses.some((one) =>
-      one.value
-    ),
     "defaultScope: routes need parentRefs": defaultScope !== "None",
     "infrastructure: no objects are created that could have its labels and annotations":
       Object.keys({ ...own?.labels, ...own?.annotations }).length > 0,

@@ -1,0 +1,24 @@
+import assert from "node:assert/strict";
+import type { Node, Pod } from "../../api/types.ts";
+import { ManualClock } from "../../machine/manual_clock.ts";
+import { completeChanges, Replica } from "../traffic/replica.ts";
+import { Members } from "./members.ts";
+
+Deno.test("a pod outside of its node's range is a member from its start to its end", async () => {
+  const [clock, pods] = [new ManualClock(), new Replica<Pod>()];
+  const members = new Members({ nodes: new Replica<Node>(), pods }, clock);
+  const report = (status: object) =>
+    pods.apply(completeChanges([{ metadata: { name: "a" }, spec: { nodeName: "n" }, status }]));
+  const [ip, stranger] = ["198.18.9.9", "198.18.9.10"];
+  report({ phase: "Pending" });
+  const late = members.whenKnown(stranger);
+  await clock.advance(3_000);
+  assert.equal(await late, false);
+  const waiting = [ip, stranger].map((one) => members.whenKnown(one));
+  await clock.advance(1_000);
+  report({ phase: "Running", podIPs: [{ ip }] });
+  await clock.advance(100);
+  assert.deepEqual(await Promise.all(waiting), [true, false]);
+  report({ phase: "Succeeded", podIPs: [{ ip }] });
+  assert.equal(members.has(ip), false);
+});

@@ -1,0 +1,54 @@
+/** PURE. The local addresses at which a machine serves a Gateway that has `addresses`. */
+import { contains, formatAddress, parseAddress, parseBlock } from "../../../../api/ip.ts";
+import type { Gateway } from "./types.ts";
+
+export interface MachineAddresses {
+  /** The addresses and names that are published for this machine. */
+  readonly published: readonly string[];
+  /** Of its interfaces, with the lengths of their subnets: `192.0.2.1/24`. */
+  readonly interfaces: readonly string[];
+}
+
+/** Source: RFC 1918, 4193, 6598. */
+const PRIVATE = ["10.0.0.0/8", "100.64.0.0/10", "172.16.0.0/12", "192.168.0.0/16", "fc00::/7"];
+
+/**
+ * A published address outside of the machine's subnets is one that a router translates, to an unknown
+ * local one. It can also be that of an interface that is down, so a private one opens no public one.
+ * @returns undefined = all
+ */
+export function servedAddresses(
+  gateway: Gateway,
+  { interfaces, published }: MachineAddresses,
+): readonly string[] | undefined {
+  const named = namedAddresses(gateway);
+  const translated = published.map(canonical).filter((one) =>
+    named.includes(one) && !isWithin(one, interfaces)
+  );
+  if (named.length === 0 || translated.some((one) => !isWithin(one, PRIVATE))) return undefined;
+  const own = translated.length === 0 ? [] : interfaces.map((one) => one.split("/")[0]);
+  const addresses = [...named, ...own.filter((one) => isWithin(one, PRIVATE))];
+  return [...new Set(addresses.filter((one) => parseAddress(one) !== null))];
+}
+
+/** @returns the published addresses that a Gateway names; all if it names none */
+export function publishedFor(gateway: Gateway, published: readonly string[]): readonly string[] {
+  const named = namedAddresses(gateway);
+  return published.filter((one) => named.length === 0 || named.includes(canonical(one)));
+}
+
+/** An entry without a value leaves the choice to the proxy, and does not widen the others. */
+function namedAddresses({ spec }: Gateway): readonly string[] {
+  return (spec.addresses ?? []).flatMap(({ value }) => value ? canonical(value) : []);
+}
+
+function canonical(text: string): string {
+  const address = parseAddress(text);
+  return address === null ? text : formatAddress(address);
+}
+
+function isWithin(text: string, ranges: readonly string[]): boolean {
+  const address = parseAddress(text);
+  return address !== null &&
+    ranges.flatMap((range) => parseBlock(range) ?? []).some((block) => contains(block, address));
+}
