@@ -1,5 +1,5 @@
 /** PURE. The files of a pack that explain and start it. */
-import { NPX_DENO } from "../../machine/platform.ts";
+import { NPX_DENO, PINNED_DENO } from "../../machine/platform.ts";
 import { formatProgram } from "../simulation/report/provenance_html.ts";
 import { indexesOf, type Manifest } from "./parts.ts";
 
@@ -58,14 +58,16 @@ The data remains under the terms of its publishers. Origin:
 ${origins.map((origin) => `- ${origin}\n`).join("")}`;
 }
 
+/** @param denoVersion that of the pack's results; its image has the pinned one */
 export function startScriptOf(denoVersion: string): string {
   return `#!/bin/sh
 # Starts the copy of Balsa in this directory.
 source=$(dirname "$0")/source
 deno=deno
-if [ "$(deno -v 2>/dev/null)" != "deno ${denoVersion}" ]; then
-  deno=$(npx -y deno@${NPX_DENO} task --quiet --config "$source/deno.json" deno) || exit
-fi
+case $(deno -v 2>/dev/null) in
+  "deno ${denoVersion}" | "deno ${PINNED_DENO}") ;;
+  *) deno=$(npx -y deno@${NPX_DENO} task --quiet --config "$source/deno.json" deno) || exit ;;
+esac
 exec "$deno" run --quiet --no-config --import-map="$source/deno.json" \\
   --lock="$source/agents/deno.lock" --frozen --unstable-lazy-dynamic-imports \\
   --allow-all "$source/agents/main.ts" "$@"
