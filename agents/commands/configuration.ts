@@ -85,7 +85,9 @@ function misnamedAddresses(flags: readonly Flag[], environment: Environment): st
   const flag = flags.find(({ names }) => names[0] === "bind-address");
   if (flag === undefined) return [];
   const known = variablesOf(flag);
-  return flag.names[0].toUpperCase().split("-").map((word) => `BALSA_${word}`)
+  // A server can share its variables with an agent, which has --address.
+  const isServer = flags.some(({ names }) => names[0] === "data-dir");
+  return ["BALSA_BIND", ...isServer ? [] : ["BALSA_ADDRESS"]]
     .filter((name) => !known.includes(name) && isIP(environment[name] ?? "") !== 0)
     .map((name) => `unknown variable ${name} (did you mean ${known[0]}?)`);
 }

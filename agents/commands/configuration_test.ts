@@ -47,7 +47,10 @@ Deno.test("an address in a misnamed variable is rejected, and other variables ar
   assert.deepEqual(await problemsOf({ BALSA_BIND: "127.0.0.1" }), [
     "unknown variable BALSA_BIND (did you mean BALSA_BIND_ADDRESS?)",
   ]);
-  assert.deepEqual(await problemsOf({ BALSA_ADDRESS: "https://a", BALSA_HOST: "10.0.0.1" }), []);
+  assert.deepEqual(await problemsOf({ BALSA_ADDRESS: "10.0.0.1", BALSA_HOST: "10.0.0.1" }), []);
+  const { sections: ofDns } = (await import("./dns.ts")).command;
+  const { problems } = await readConfiguration(ofDns, [], { BALSA_ADDRESS: "10.0.0.1" });
+  assert.deepEqual(problems, ["unknown variable BALSA_ADDRESS (did you mean BALSA_BIND_ADDRESS?)"]);
 });
 
 Deno.test("a file with comments only sets no flags", () =>
