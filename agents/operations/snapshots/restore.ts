@@ -27,8 +27,8 @@ const OUTDATED = [
   "running",
   "snapshot-passphrase.taken",
 ];
-/** The files of a node, and snapshots. */
-const KEPT = ["kubelet", "snapshots", "volumes"];
+/** The files of a node, snapshots, and those that a server writes after its directory was lost. */
+const HARMLESS = ["history", "kubelet", "logs", "snapshots", "volumes"];
 
 export interface RestoredCluster {
   readonly keyCount: number;
@@ -196,7 +196,7 @@ async function unpackSnapshot(
  * store, or has only files that a restore keeps.
  */
 export async function refuseUsed(dataDir: string): Promise<void> {
-  const names = (await usedNames(dataDir)).filter((name) => !KEPT.includes(name));
+  const names = (await usedNames(dataDir)).filter((name) => !HARMLESS.includes(name));
   if (names.length === 0) return;
   if (!names.includes("cluster.json")) {
     throw new StartupError(

@@ -52,8 +52,9 @@ Deno.test("each extraction gives the restored etcd another cluster ID", () => {
 Deno.test("a restore in place keeps volumes and the replaced files, and is undone if it fails", async () => {
   using directory = temporaryDirectory();
   const { path } = directory;
-  await writeTree(path, ["volumes/pvc-1/table"]);
+  await writeTree(path, ["history/1", "volumes/pvc-1/table"]);
   await refuseUsed(path);
+  await Deno.remove(`${path}/history`, { recursive: true });
   await writeTree(path, ["cluster.json", "manifests/later.yaml", "pki/old", "store/log"]);
   await assert.rejects(refuseUsed(path), /it has a cluster/);
   await Deno.rename(`${path}/store`, `${path}/store.old`);
