@@ -10,7 +10,7 @@ import {
   startCluster,
   type StartWay,
 } from "../../../system/cluster.ts";
-import { unpackCommit } from "../../../system/releases.ts";
+import { unpackPrevious } from "../../../system/releases.ts";
 import { run } from "../../../system/runtime/directory.ts";
 import {
   RUNTIME_NEEDS,
@@ -19,10 +19,7 @@ import {
   TEST_IMAGE,
 } from "../../../system/runtime/start.ts";
 import { systemTest } from "../../../system/tools.ts";
-import { TIMEOUT } from "../../../until.ts";
-
-/** The last release that used volumes elsewhere, and created `hostPath` volumes. */
-const RELEASE_1_4 = "044f33ae7";
+import { TIMEOUT, untilPasses } from "../../../until.ts";
 
 const claimOf = (name: string) => `
 apiVersion: v1
@@ -51,7 +48,8 @@ systemTest("a node uses and deletes only its own volumes", NEEDS, async (test) =
     (it) => Deno.remove(it, { recursive: true }),
   );
   const runtime = cleanup.adopt(await startRuntime(), (it) => it.stop());
-  const earlier = await unpackCommit(RELEASE_1_4, directory);
+  // 1.4.0 used volumes elsewhere, and created `hostPath` volumes.
+  const earlier = await unpackPrevious(directory);
   const [first, second, copy] = ["first", "second", "copy"].map((name) => join(directory, name));
   const options = { port: freePort(), flags: runtimeFlags(runtime) };
   let cluster = await startCluster({ ...options, dataDir: first, way: earlier });
@@ -121,13 +119,14 @@ systemTest("a node uses and deletes only its own volumes", NEEDS, async (test) =
     await test.step("a restored copy waits for its volumes, and deletes no others", async () => {
       await restoreInto(copy);
       await start(copy);
-      await kubectl.until(
-        "get events",
-        (text) =>
-          ["old", "new"].every((name) =>
-            new RegExp(`pod/${name} .*restore it at ${copy}/`).test(text)
-          ),
-      );
+      await untilPasses(async () => {
+        const { stdout } = await balsa("status", "--once", "-d", copy);
+        assert.equal(
+          stdout.match(RegExp(`^! Pod .* restore it at ${copy}/`, "gm"))?.length,
+          2,
+          stdout,
+        );
+      }, 1_000);
       await kubectl.ok(`delete pods,pvc,pv --all ${TIMEOUT}`);
       assert.equal(await filesIn(second), "new\nold\n");
     }) && await test.step("the original continues beside the copy's directories", async () => {
