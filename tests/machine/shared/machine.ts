@@ -3,6 +3,7 @@
  * usual paths, each with the configuration of its package. Its gateway does not exist.
  */
 import { dirname, join } from "node:path";
+import { findHierarchy } from "../../../agents/kubelet/cgroups/hierarchy.ts";
 import { untilPasses } from "../../until.ts";
 import { run } from "../../system/runtime/directory.ts";
 import { makeTestImages, writeImages } from "../../system/runtime/image.ts";
@@ -112,4 +113,11 @@ systemctl kill --signal=KILL balsa-agent; systemctl stop balsa-agent
 ${PODMAN} rm --force --time 0 web
 docker rm --force web
 for id in $(ctr -n k8s.io tasks list -q); do ctr -n k8s.io tasks delete --force $id; done`);
+}
+
+/** Looks like another kubelet's pod, so that `teardown` leaves the parent cgroups of other tests. */
+export async function holdCgroups(cleanup: AsyncDisposableStack): Promise<void> {
+  const path = join((await findHierarchy())!.directories.cpu, `kubepods/test-${Deno.pid}`);
+  await Deno.mkdir(path, { recursive: true });
+  cleanup.defer(() => Deno.remove(path));
 }

@@ -4,7 +4,6 @@
  */
 import assert from "node:assert/strict";
 import { join } from "node:path";
-import { findHierarchy } from "../../../agents/kubelet/cgroups/hierarchy.ts";
 import { untilPasses } from "../../until.ts";
 import { BALSA, type BalsaProcess, startBalsa } from "../../system/cluster.ts";
 import { CONTAINERD_NEEDS, startContainerd, TEST_IMAGE } from "../../system/containerd.ts";
@@ -255,20 +254,13 @@ const STEPS: Readonly<Record<string, (site: Site) => Promise<void>>> = {
   },
 };
 
-/** Looks like another kubelet's pod, so that `teardown` leaves the parent cgroups of other tests. */
-async function holdCgroups(cleanup: AsyncDisposableStack): Promise<void> {
-  const path = join((await findHierarchy())!.directories.cpu, `kubepods/test-${Deno.pid}`);
-  await Deno.mkdir(path, { recursive: true });
-  cleanup.defer(() => Deno.remove(path));
-}
-
 systemTest(
   "a cluster shares a machine with other programs, and survives its changes",
   NEEDS,
   (t) =>
     Machines.with(["one", "two"], async (machines) => {
       await using cleanup = new AsyncDisposableStack();
-      await holdCgroups(cleanup);
+      await shared.holdCgroups(cleanup);
       const one = cleanup.adopt(await shared.bootShared(machines, "one"), (it) => it.stop());
       cleanup.defer(() => shared.stopContainers(one));
       const runtime = await startContainerd(machines.inside("two"));
