@@ -57,9 +57,11 @@ systemTest(
           const { code, stderr, stdout } = await cluster.first.try(
             cluster.command(`--timeout 180s ${own.path}`),
           );
+          assert.match(stdout + stderr, /can't start.*was undone/s);
+          // The command repeats this from the journal, which these machines don't have.
           assert.match(
-            stdout + stderr,
-            /a rolling upgrade needs 1.4.0 or later.*#from-earlier-releases.*was undone/s,
+            cluster.first.log(),
+            /a rolling upgrade needs 1.4.0 or later.*#from-earlier-releases/s,
           );
           assert.equal(code, 1);
           await cluster.assertRuns(earlier.release, "ok");
