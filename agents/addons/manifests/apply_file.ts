@@ -8,6 +8,8 @@ import { CHART, typeOf } from "./object_reference.ts";
 import type { Declared, ManifestFile } from "./plan_manifests.ts";
 
 const DEFINITION = "apiextensions.k8s.io/CustomResourceDefinition";
+/** An operator can create its definitions when it runs. */
+const OPERATORS = ["apps/Deployment", "apps/DaemonSet", "apps/StatefulSet", "batch/Job"];
 /** The groups of Kubernetes that no definition can extend. */
 const BUILT_IN_GROUP = /^[^.]*\/[^/]*$/;
 /** Rejections as invalid that another object of the file can resolve. */
@@ -62,7 +64,10 @@ async function check(
  */
 function isErrorOfText(error: Error, { reference }: Declared, types: ReadonlySet<string>): boolean {
   const defines = types.has(DEFINITION) || types.has(CHART);
-  if (error instanceof UnknownKind) return !defines || BUILT_IN_GROUP.test(typeOf(reference));
+  if (error instanceof UnknownKind) {
+    const mightDefine = defines || OPERATORS.some((type) => types.has(type));
+    return !mightDefine || BUILT_IN_GROUP.test(typeOf(reference));
+  }
   if (!(error instanceof ApiError) || lacksNamespace(error)) return true;
   const [version, group = ""] = reference.apiVersion.split("/").reverse();
   if (defines && findKind(group, version, reference.kind) === undefined) return false;

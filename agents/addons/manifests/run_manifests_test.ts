@@ -416,6 +416,17 @@ apiTest("a file can define the namespace, kind and fields of its own objects", a
   }
 });
 
+apiTest("an operator starts before the kinds that it defines for its own file", async (api) => {
+  const server = new Server(api);
+  const widget = objectOf("example.com/v1 Widget", "w", { spec: { a: "1" } });
+  await server.write([web(), widget]);
+  assert.ok(await server.find(web()));
+  assert.match((await server.problems()).join(), /no kind Widget/);
+  await server.client.create(customResourceDefinitions, definitionOf("Widget", ["a"]));
+  await server.pass(60);
+  assert.deepEqual([await server.existing([widget]), await server.problems()], [["w"], []]);
+});
+
 apiTest("stopped pods stay stopped until their own object changes", async (api) => {
   const server = new Server(api, "s1");
   const replicas = async () => (await server.find(web()))!.spec.replicas;
