@@ -37,7 +37,19 @@ export const IN_RELEASE: readonly string[] = [
   "node/runtime/libraries/",
   "node/runtime/stream_ends_test",
   // The web UI in Chromium, except its security.
-  ...["answers", "connections", "editor", "explain", "fork", "history", "pages", "usage"]
+  ...[
+    "actions",
+    "answers",
+    "connections",
+    "drain",
+    "editor",
+    "explain",
+    "fork",
+    "history",
+    "pages",
+    "truth",
+    "usage",
+  ]
     .map((name) => `clients/web_ui/${name}_test`),
   "node/runtime/web_terminal_test",
   "node/runtime/web_ui_containers_test",

@@ -1,5 +1,7 @@
 /** Assembles the server of `balsa ui`: for a cluster, or for a recording. */
 import { basename } from "node:path";
+import { signOutOfForks } from "../apiserver/http/fork_routes.ts";
+import type { ApiRequest } from "../apiserver/requests/message.ts";
 import { StartupError } from "../machine/startup_error.ts";
 import type { ForkGateway } from "../lab/fork/serving/gateway.ts";
 import type { ConnectionSource, Source } from "../lab/sources/source.ts";
@@ -51,9 +53,11 @@ export function serveCluster(
 function forksOf(source: Source): Backend {
   let gateway: Promise<ForkGateway> | null = null;
   const open = async () => (await import("../lab/fork/serving/gateway.ts")).openForkGateway(source);
+  const handle = async (request: ApiRequest) => await (await (gateway ??= open())).handle(request);
   return {
     prefix: `${FORKS}/`,
-    handle: async (request) => await (await (gateway ??= open())).handle(request),
+    handle,
+    signedOut: (request) => signOutOfForks(gateway === null ? undefined : handle, request),
     close: async () => await (await gateway)?.close(),
   };
 }

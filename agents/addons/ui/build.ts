@@ -12,6 +12,7 @@ export const BUNDLES: Readonly<Record<string, string>> = {
   "app.js": "agents/addons/ui/app/main.tsx",
   /** Loaded when a page shows an object's text. */
   "editor.js": "agents/addons/ui/editor/main.ts",
+  "yaml.js": "agents/addons/ui/yaml/main.ts",
   "terminal.js": "agents/addons/ui/terminal/main.ts",
 };
 

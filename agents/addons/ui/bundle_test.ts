@@ -9,7 +9,7 @@ import { SOURCES } from "../../machine/start_command.ts";
 const [MAX_FIRST_BYTES, MAX_BYTES] = [70_000, 300_000];
 const NODE_IMPORT = /(from|import)"node:/;
 /** The parts that are loaded on demand; no page needs two of them. */
-const PARTS = [["scheduler.js"], ["editor.js"], ["terminal.js", "terminal.css"]];
+const PARTS = [["scheduler.js"], ["editor.js", "yaml.js"], ["terminal.js", "terminal.css"]];
 
 Deno.test("bundling and compressing the scheduler do not block the thread", async () => {
   const start = performance.now();

@@ -54,7 +54,9 @@ const EXPIRED: TokenVerdict = { kind: "refused", reason: "the session has expire
 export class SignIn implements TokenSource {
   /** A token that this server does not know can be valid at another one. */
   readonly rejectsFinally = true;
-  readonly #codes = new Map<string, Entry<UserInfo>>();
+  readonly #codes = new Map<string, Entry<{ user: UserInfo; origin: string | null }>>();
+  /** The ids of the sessions that began with a link, by the id of the token that requested it. */
+  readonly #derived = new Map<string, string[]>();
   /** By the ids of the sessions. */
   readonly #sessions = new Map<string, Entry<Identify>>();
   /** Ids of the signed sessions that ended in this process: at most one for each link. */
@@ -81,21 +83,29 @@ export class SignIn implements TokenSource {
     signOuts.follow(() => this.#notify());
   }
 
-  /** @returns a code that signs this user in once, within 15 minutes */
-  createCode(user: UserInfo): string {
+  /**
+   * @param origin the token that requests the code; its sign-out ends the code and its session
+   * @returns a code that signs this user in once, within 15 minutes
+   */
+  createCode(user: UserInfo, origin = ""): string {
     const code = newSecret();
-    this.#add(this.#codes, code, user, CODE_MILLIS);
+    this.#add(this.#codes, code, { user, origin: origin ? idOf(origin) : null }, CODE_MILLIS);
     return code;
   }
 
   /** @returns the token of a new session; null for a code that was used, has expired or is wrong */
   redeem(code: string): string | null {
-    const value = this.#find(this.#codes, code)?.value;
-    if (value === undefined) return null;
+    const found = this.#find(this.#codes, code)?.value;
+    if (found === undefined) return null;
     this.#codes.delete(code);
+    const { origin, user: value } = found;
     const entry = { value, endMillis: this.#nowMillis() + SESSION_MILLIS, nonce: newSecret() };
     const content = Buffer.from(JSON.stringify(entry)).toString("base64url");
-    return `${PREFIX}${content}~${this.#signatureOf(content)}`;
+    const token = `${PREFIX}${content}~${this.#signatureOf(content)}`;
+    if (origin !== null) {
+      this.#derived.set(origin, [...this.#derived.get(origin) ?? [], idOf(token)]);
+    }
+    return token;
   }
 
   /** @returns the token of a new session */
@@ -138,11 +148,12 @@ export class SignIn implements TokenSource {
   }
 
   /**
-   * Ends the session of a token.
+   * Ends the session of a token, and those that came from it.
    * @returns false if this server knows no such session
    * Errors: rejects with ApiError if the sign-out was not stored; it then applies to this process.
    */
   async end(token: string): Promise<boolean> {
+    this.endDerived(token);
     const session = this.#read(token)?.session;
     if (session === undefined) return false;
     if (session.isSigned) this.#ended.add(session.id);
@@ -150,6 +161,21 @@ export class SignIn implements TokenSource {
     this.#notify();
     if (session.isSigned) await this.#signOuts?.add(session);
     return true;
+  }
+
+  /** Ends the codes and sessions that came from a token, also indirectly. It can be any server's. */
+  endDerived(token: string): void {
+    const ids = [idOf(token)];
+    for (const id of ids) {
+      const derived = this.#derived.get(id) ?? [];
+      this.#derived.delete(id);
+      for (const one of derived) this.#ended.add(one);
+      ids.push(...derived);
+    }
+    for (const [code, { value }] of this.#codes) {
+      if (value.origin !== null && ids.includes(value.origin)) this.#codes.delete(code);
+    }
+    if (ids.length > 1) this.#notify();
   }
 
   /** @returns null for a token that is unknown, has a wrong signature, or has expired */

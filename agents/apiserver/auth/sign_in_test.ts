@@ -36,3 +36,20 @@ Deno.test("the session of a link outlasts a restart, but not a new key or a chan
   const own = keyless.redeem(keyless.createCode(ann))!;
   assert.equal((await serverWith("").verify(own))?.kind, "refused", "an empty key signs nothing");
 });
+
+Deno.test("a sign-out ends the links and sessions that came from its token, and no others", async () => {
+  const signIn = new SignIn(() => 0);
+  const from = (origin: string) => signIn.redeem(signIn.createCode(ann, origin))!;
+  const kindsOf = (...tokens: string[]) =>
+    Promise.all(tokens.map(async (token) => (await signIn.verify(token))?.kind));
+  const [child, sibling, other, own] = [from("first"), from("first"), from("second"), from("")];
+  const [grandchild, unused] = [from(child), signIn.createCode(ann, sibling)];
+  await signIn.end(child);
+  assert.deepEqual(await kindsOf(child, grandchild, sibling), ["refused", "refused", "accepted"]);
+  const late = from(sibling);
+  signIn.endDerived("first");
+  signIn.endDerived("");
+  assert.deepEqual(await kindsOf(sibling, late), ["refused", "refused"]);
+  assert.equal(signIn.redeem(unused), null);
+  assert.deepEqual(await kindsOf(other, own, from("first")), ["accepted", "accepted", "accepted"]);
+});

@@ -29,7 +29,7 @@ export async function handleSignIn(
   issuers: SignInIssuers | null,
 ): Promise<ApiResponse> {
   if (method === "GET") return jsonResponse(200, { issuers: await issuers?.offers() ?? [] });
-  if (method === "DELETE") return await signOut(signIn, header("authorization") ?? "");
+  if (method === "DELETE") return await signOut(signIn, bearerOf({ header }));
   if (method !== "POST") return errorResponse(methodNotServed());
   const { code, issuer, nonce, verifier } = membersOf(body);
   if (typeof code !== "string") return errorResponse(badRequest('the body must be {"code": "…"}'));
@@ -52,8 +52,12 @@ export async function handleSignIn(
   }
 }
 
-async function signOut(signIn: SignIn, authorization: string): Promise<ApiResponse> {
-  const [, token = ""] = /^ *bearer +(\S+)/i.exec(authorization) ?? [];
+/** @returns "" if the request has no bearer token */
+export function bearerOf({ header }: Pick<ApiRequest, "header">): string {
+  return /^ *bearer +(\S+)/i.exec(header("authorization") ?? "")?.[1] ?? "";
+}
+
+async function signOut(signIn: SignIn, token: string): Promise<ApiResponse> {
   try {
     if (await signIn.end(token)) return jsonResponse(200, {});
     return errorResponse(unauthorized("the bearer token is not that of a session of the web UI"));

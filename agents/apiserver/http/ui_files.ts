@@ -26,6 +26,7 @@ const TYPES: Readonly<Record<string, string>> = {
   "terminal.css": "text/css; charset=utf-8",
   "terminal.html": "text/html; charset=utf-8",
   "terminal.js": "text/javascript; charset=utf-8",
+  "yaml.js": "text/javascript; charset=utf-8",
 };
 
 /**

@@ -11,7 +11,7 @@ import {
   jsonResponse,
   textResponse,
 } from "../../apiserver/requests/message.ts";
-import { FORK_ROUTES } from "../../apiserver/http/fork_routes.ts";
+import { FORK_ROUTES, FORK_SESSIONS } from "../../apiserver/http/fork_routes.ts";
 import type { GatewayPipe } from "../../lab/fork/serving/gateway_pipe.ts";
 import { startCommand } from "../../machine/start_command.ts";
 
@@ -26,10 +26,11 @@ export class ForkProcess {
   }
 
   /** Errors: rejects with ApiError 503 if the process ends before its response. */
-  async handle({ body, method, path, query }: ApiRequest): Promise<ApiResponse> {
+  async handle({ body, header, method, path, query }: ApiRequest): Promise<ApiResponse> {
     // Every page that loads reads this list.
     const isList = method === "GET" && path === `${FORK_ROUTES}forks`;
     if (isList && !this.#pipe?.isOpen) return jsonResponse(200, { current: null, forks: [] });
+    if (path === FORK_SESSIONS && !this.#pipe?.isOpen) return jsonResponse(200, {});
     const { GatewayPipe } = await import("../../lab/fork/serving/gateway_pipe.ts");
     if (this.#isStopped) throw serviceUnavailable("the cluster is stopping");
     if (!this.#pipe?.isOpen) {
@@ -38,7 +39,8 @@ export class ForkProcess {
     }
     const { ca, client: { certificate, key: privateKey }, server } = this.#access();
     const options = { server, ca, certificate, privateKey };
-    const reply = await this.#pipe.send({ options, method, path, query, body: body.toBase64() });
+    const head = { method, path, query, authorization: header("authorization") };
+    const reply = await this.#pipe.send({ ...head, options, body: body.toBase64() });
     if (reply === null) throw serviceUnavailable("the process of the forks has ended; try again");
     return textResponse(reply.status, reply.text, JSON_TYPE);
   }

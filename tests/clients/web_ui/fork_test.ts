@@ -60,7 +60,7 @@ async function forks(page: Page): Promise<void> {
   await press(fork, "Scale");
   await fork.locator("dialog input").fill("3");
   await fork.keyboard.press("Enter");
-  await shows(fork, "Scale: Deployment default/web");
+  await shows(fork, "Deployment default/web: Scaled to 3 replicas.");
   await visit(fork, "#/forks");
   await fork.locator("input[aria-label^=Duration]").fill("soon");
   await press(fork, "Advance");

@@ -77,7 +77,7 @@ systemTest(
         await page.locator("dialog input").fill("3");
         await page.keyboard.press("Enter");
         await kubectl.until("get deployment web", (text) => text.includes("3/3"));
-        await page.reload();
+        await press(page, "Discard changes");
         await edit(page, "replicas: 3", "replicas: 4");
         await press(page, "Save");
         await kubectl.until("get deployment web", (text) => text.includes("4/4"));
@@ -93,7 +93,7 @@ systemTest(
         await visit(page, "#/list/pods?namespace=default");
         await shows(page, /web-\w+-\w+\s+1\/1\s+Running/);
         await press(page, "History");
-        await shows(page, /revision \d+, about \d+:\d+/);
+        await shows(page, /revision \d+, \d+:\d+.* or later/);
         await page.locator("input[type=range]").fill("1");
         await page.waitForSelector("main ::-p-text(web-)", { hidden: true });
         await press(page, "Now");
@@ -172,7 +172,7 @@ systemTest(
         await kubectl.ok("create configmap a");
         await shows(page, /a\s+0/);
         await click(page, "dialog button.main");
-        await shows(page, "Delete: ConfigMap default/m");
+        await shows(page, "ConfigMap default/m: Deleted.");
         assert.match(await kubectl.ok("get configmaps"), /^a /m);
 
         await page.keyboard.press("g");
@@ -197,14 +197,15 @@ systemTest(
         await edit(page, "tier: front", "tier: mine");
         await kubectl.ok("label --overwrite serviceaccount one tier=theirs");
         await press(page, "Save");
-        await shows(page, /Changes of others[^]*- +tier: front[^]*\+ +tier: theirs/);
+        await shows(page, /Changes of others[^]*labels.tier\s+front\s+theirs/);
         await press(page, "Discard changes");
-        await page.waitForSelector(".diff", { hidden: true });
+        await page.waitForSelector(".merge", { hidden: true });
         await edit(page, "tier: theirs", "tier: mine");
         await kubectl.ok("label --overwrite serviceaccount one tier=later");
         await press(page, "Save");
-        await press(page, "Keep my lines");
-        await shows(page, /What saving would change[^]*- +tier: later[^]*\+ +tier: mine/);
+        await press(page, "Merge with my values");
+        await press(page, "Preview");
+        await shows(page, /What the server would change[^]*- +tier: later[^]*\+ +tier: mine/);
         assert.deepEqual(await violationsOf(page), []);
         await press(page, "Save");
         await kubectl.until("get sa one --show-labels", (text) => text.includes("tier=mine"));
@@ -224,7 +225,7 @@ systemTest(
         await press(page, "Apply");
         await shows(page, "ConfigMap wide created");
         await press(page, "Apply");
-        await shows(page, "ConfigMap wide already existed and was updated");
+        await shows(page, "ConfigMap wide unchanged");
 
         await kubectl.ok("delete serviceaccount one");
         await visit(page, "#/list/services");
@@ -307,9 +308,9 @@ systemTest(
         await kubectl.ok("create pdb all --selector app=web --min-available 100%");
         await press(page, "Drain");
         await click(page, "dialog button.main");
-        await shows(page, /still on \S+ default\/web-\S+ The disruption budget all /);
+        await shows(page, /left\. default\/web-\S+ The disruption budget all /);
         await press(page, "Uncordon");
-        await shows(page, `stopped, because ${name} is no longer cordoned`);
+        await shows(page, `Drain Node ${name}: The node is no longer cordoned.`);
         await kubectl.ok("delete pdb all");
         await press(page, "Drain");
         await click(page, "dialog button.main");
@@ -317,7 +318,7 @@ systemTest(
           `get pods -A --field-selector spec.nodeName=${name}`,
           (text) => !text.includes("web-"),
         );
-        await shows(page, `Drain: Node ${name}`);
+        await shows(page, `Drain Node ${name}: The node is drained`);
         await shows(page, /Uncordon[^]*Cordoned/);
         assert.equal(await page.$("button::-p-text(Cordon)"), null);
       })),

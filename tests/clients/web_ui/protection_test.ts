@@ -46,7 +46,7 @@ async function drainAsks(page: Page, kubectl: Kubectl): Promise<void> {
   await click(page, "dialog input[name=data]");
   await kubectl.ok("create -f -", barePod("late", node));
   await click(page, "dialog button.main");
-  await shows(page, "stopped, because pod default/late is new or has changed");
+  await shows(page, "Pod default/late is new or has changed");
   assert.match(await kubectl.ok(pods), /late\s+pod\/only-copy\s+pod\/web-/);
 
   await kubectl.ok("delete pdb all");
@@ -56,6 +56,7 @@ async function drainAsks(page: Page, kubectl: Kubectl): Promise<void> {
   await click(page, "dialog input[name=data]");
   await click(page, "dialog button.main");
   await kubectl.until(pods, (text) => /^pod\/agent-\S+\s*$/.test(text));
+  await shows(page, "The node is drained");
 }
 
 async function signOutEnds(page: Page): Promise<void> {

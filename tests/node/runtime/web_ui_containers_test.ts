@@ -75,8 +75,22 @@ async function sendsRequest(page: Page, pod: string): Promise<void> {
   await shows(page, /an error occurred forwarding 81|Port 81 did not respond/);
 }
 
+async function drainWaitsForBudget(page: Page, kubectl: Kubectl, node: string): Promise<void> {
+  const pods = `get pods --field-selector spec.nodeName=${node} -o name`;
+  await kubectl.ok("create pdb web --selector app=web --min-available 1");
+  await visit(page, `#/object/nodes/-/${node}`);
+  await press(page, "Drain");
+  await click(page, "dialog button.main");
+  await shows(page, /Blocked\s+Drain .* 1 pod is left. default\/web-\S+ The disruption budget web/);
+  const kept = (await kubectl.ok(pods)).trim();
+  assert.equal(await kubectl.ok(`exec ${kept} -- cat /tmp/index.html`), "<h1>from the pod</h1>\n");
+  await kubectl.ok('patch pdb web -p {"spec":{"minAvailable":0}}');
+  await shows(page, /Done\s+Drain .* The node is drained/);
+  assert.equal(await kubectl.ok(pods), "");
+}
+
 systemTest(
-  "pages show the logs of several pods, forward ports, and chart the usage of real containers",
+  "pages show logs and usage of real containers, forward their ports, and drain their node",
   ["chromium", "kubectl-1.36", ...RUNTIME_NEEDS],
   async (test) => {
     const dataDir = await makeDataDir();
@@ -106,6 +120,8 @@ systemTest(
         await test.step("a port of balsa ui", () => forwardsPort(page, pod));
         await test.step("a request through balsa ui", () => sendsRequest(page, pod));
         await test.step("escapes in a terminal", () => terminalShowsText(page, linkOf(ui), pod));
+        await page.goto(linkOf(ui).replace(/#.*/, ""));
+        await test.step("a drain", () => drainWaitsForBudget(page, kubectl, node));
       });
     } finally {
       await checkStop(ui);

@@ -1,9 +1,14 @@
 /** Changes that the UI offers for objects, each as the requests that kubectl sends. */
+import type { KubeObject } from "../../../api/meta.ts";
+import type { Progress, Report } from "./activities.ts";
 import type { ApiResource } from "./data/discovery.ts";
 import { drain } from "./drain.ts";
-import { listPath, MANAGER, objectPath, type Target } from "./data/paths.ts";
+import { PODS } from "./data/paths.ts";
+import type { Access } from "./data/permissions.ts";
 import { rollBack } from "./roll_back.ts";
+import { delayOfDeletion, delayOfPods } from "./delays.ts";
 import type { Session } from "./data/session.ts";
+import { type Subject, write } from "./data/write.ts";
 
 export interface Action {
   readonly label: string;
@@ -13,6 +18,8 @@ export interface Action {
   readonly applies: (resource: ApiResource) => boolean;
   /** The resource for which `verb` is needed; absent = that of the target. */
   readonly needs?: Pick<ApiResource, "group" | "plural">;
+  /** Further permissions that it needs. */
+  readonly alsoNeeds?: readonly Access[];
   /** True = cordons or suspends, false = the reverse. Offered only for objects in the other state. */
   readonly pauses?: boolean;
   /** Text of the question before the action; {} names the objects. */
@@ -21,16 +28,23 @@ export interface Action {
   readonly question?: string;
   /** True = the question lists the pods of the nodes; the value is the accepted losses. */
   readonly isDrain?: boolean;
-  /** @param report receives the progress of an action that takes longer */
-  readonly run: (
+  /** A sentence about one of the objects, for the question; "" = none. */
+  readonly note?: (object: KubeObject) => string;
+  /** Why it can't be applied to an object; "" = it can. */
+  readonly refusal?: (object: KubeObject) => string;
+  /** @returns a sentence about the result */
+  readonly run: (session: Session, subject: Subject, value: string) => Promise<string>;
+  /** The long part, after `run`. */
+  readonly finish?: (
     session: Session,
-    target: Target,
+    subject: Subject,
     value: string,
-    report: (text: string) => void,
-  ) => Promise<void>;
+    report: Report,
+    signal: AbortSignal,
+  ) => Promise<Progress>;
 }
 
-const MERGE = "application/merge-patch+json";
+const MAX_REPLICAS = 2 ** 31 - 1;
 const WORKLOADS: readonly string[] = ["deployments", "statefulsets", "daemonsets"];
 const isNode = ({ group, plural }: ApiResource) => group === "" && plural === "nodes";
 const isCronJob = ({ group, plural }: ApiResource) => group === "batch" && plural === "cronjobs";
@@ -43,22 +57,20 @@ export const ACTIONS: readonly Action[] = [
     subresource: "scale",
     applies: ({ subresources }) => subresources.includes("scale"),
     question: "Number of replicas",
-    run: async (session, target, value) => {
-      const replicas = Number(value);
-      if (!/^\d+$/.test(value.trim())) throw new Error(`"${value}" is not a number of replicas`);
-      await patch(session, target, { spec: { replicas } }, "/scale");
-    },
+    note: ({ spec }) =>
+      typeof spec?.replicas === "number" ? `It has ${countOf(spec.replicas)}.` : "",
+    run: scale,
   },
   {
     label: "Restart",
     key: "r",
     verb: "patch",
     applies: ({ group, plural }) => group === "apps" && WORKLOADS.includes(plural),
-    confirm: "Replace all pods of {} one after the other?",
-    run: (session, target) => {
-      const annotations = { "kubectl.kubernetes.io/restartedAt": new Date().toISOString() };
-      return patch(session, target, { spec: { template: { metadata: { annotations } } } });
-    },
+    confirm: "Restart {}?",
+    note: (object) => delayOfPods(object) || "All its pods are replaced.",
+    refusal: ({ spec }) =>
+      spec.paused ? "A paused Deployment can't be restarted; resume it first" : "",
+    run: restart,
   },
   {
     label: "Roll back",
@@ -66,6 +78,8 @@ export const ACTIONS: readonly Action[] = [
     verb: "patch",
     applies: ({ group, plural }) => group === "apps" && WORKLOADS.includes(plural),
     confirm: "Return {} to the previous revision?",
+    refusal: ({ spec }) =>
+      spec.paused ? "A paused Deployment can't be rolled back; resume it first" : "",
     run: rollBack,
   },
   {
@@ -83,7 +97,7 @@ export const ACTIONS: readonly Action[] = [
     pauses: true,
     verb: "patch",
     applies: isCronJob,
-    run: (session, target) => patch(session, target, { spec: { suspend: true } }),
+    run: setSpec({ suspend: true }, "Suspended."),
   },
   {
     label: "Resume",
@@ -91,7 +105,7 @@ export const ACTIONS: readonly Action[] = [
     pauses: false,
     verb: "patch",
     applies: isCronJob,
-    run: (session, target) => patch(session, target, { spec: { suspend: false } }),
+    run: setSpec({ suspend: false }, "Resumed."),
   },
   {
     label: "Cordon",
@@ -99,7 +113,7 @@ export const ACTIONS: readonly Action[] = [
     pauses: true,
     verb: "patch",
     applies: isNode,
-    run: (session, target) => patch(session, target, { spec: { unschedulable: true } }),
+    run: setSpec({ unschedulable: true }, "Cordoned."),
   },
   {
     label: "Uncordon",
@@ -107,7 +121,7 @@ export const ACTIONS: readonly Action[] = [
     pauses: false,
     verb: "patch",
     applies: isNode,
-    run: (session, target) => patch(session, target, { spec: { unschedulable: null } }),
+    run: setSpec({ unschedulable: null }, "Uncordoned."),
   },
   {
     label: "Drain",
@@ -115,10 +129,12 @@ export const ACTIONS: readonly Action[] = [
     verb: "patch",
     applies: isNode,
     isDrain: true,
-    run: async (session, target, accepted, report) => {
-      await patch(session, target, { spec: { unschedulable: true } });
-      await drain(session, target.name, accepted.split(" "), report);
-    },
+    alsoNeeds: [
+      { verb: "list", resource: PODS },
+      { verb: "create", resource: PODS, subresource: "eviction" },
+    ],
+    run: setSpec({ unschedulable: true }, "Cordoned."),
+    finish: drain,
   },
   {
     label: "Delete",
@@ -126,20 +142,47 @@ export const ACTIONS: readonly Action[] = [
     verb: "delete",
     applies: ({ verbs }) => verbs.includes("delete"),
     confirm: "Delete {}?",
-    run: async (session, { resource, namespace, name }) => {
-      const body = { kind: "DeleteOptions", apiVersion: "v1", propagationPolicy: "Background" };
-      await session.request(objectPath(resource, namespace, name), { method: "DELETE", body });
-    },
+    run: remove,
   },
 ];
+
+function setSpec(spec: object, result: string): Action["run"] {
+  return async (session, subject) => {
+    await write(session, subject, { kind: "patch", patch: { spec } });
+    return result;
+  };
+}
+
+const countOf = (replicas: number) => replicas === 1 ? "1 replica" : `${replicas} replicas`;
+
+async function scale(session: Session, subject: Subject, value: string): Promise<string> {
+  const replicas = Number(value);
+  if (!/^\d+$/.test(value.trim()) || replicas > MAX_REPLICAS) {
+    throw new Error(`"${value}" is not a number of replicas from 0 to ${MAX_REPLICAS}`);
+  }
+  const patch = { spec: { replicas } };
+  await write(session, subject, { kind: "patch", patch, subresource: "scale" });
+  return `Scaled to ${countOf(replicas)}.`;
+}
+
+function restart(session: Session, subject: Subject): Promise<string> {
+  const annotations = { "kubectl.kubernetes.io/restartedAt": new Date().toISOString() };
+  const result = `Restart requested. ${delayOfPods(subject.object)}`.trim();
+  return setSpec({ template: { metadata: { annotations } } }, result)(session, subject, "");
+}
+
+async function remove(session: Session, subject: Subject): Promise<string> {
+  const { after } = await write(session, subject, { kind: "delete" });
+  const delay = delayOfDeletion(after);
+  return delay === "" ? "Deleted." : `Terminating. ${delay}`;
+}
 
 /** A Job's name has at most 63 characters, with `-manual-` and five random ones. */
 const MAX_PREFIX = 50;
 
 /** Like `kubectl create job --from=cronjob/NAME`. */
-async function createJob(session: Session, { resource, namespace, name }: Target): Promise<void> {
-  const { apiVersion, kind, metadata: { uid }, spec: { jobTemplate } } = await session
-    .json(objectPath(resource, namespace, name));
+async function createJob(session: Session, subject: Subject): Promise<string> {
+  const { name, object: { apiVersion, kind, metadata: { uid }, spec: { jobTemplate } } } = subject;
   const { annotations, labels } = jobTemplate.metadata ?? {};
   const metadata = {
     generateName: `${name.slice(0, MAX_PREFIX)}-manual-`,
@@ -147,19 +190,10 @@ async function createJob(session: Session, { resource, namespace, name }: Target
     annotations: { "cronjob.kubernetes.io/instantiate": "manual", ...annotations },
     ownerReferences: [{ apiVersion, kind, name, uid, controller: true }],
   };
-  const body = { apiVersion, kind: "Job", metadata, spec: jobTemplate.spec };
-  const path = listPath({ ...resource, plural: "jobs" }, namespace);
-  await session.request(`${path}?${MANAGER}`, { method: "POST", body });
-}
-
-async function patch(
-  session: Session,
-  { resource, namespace, name }: Target,
-  body: object,
-  subresource = "",
-): Promise<void> {
-  const path = `${objectPath(resource, namespace, name)}${subresource}?${MANAGER}`;
-  await session.request(path, { method: "PATCH", body, contentType: MERGE });
+  const manifest = { apiVersion, kind: "Job", metadata, spec: jobTemplate.spec };
+  const resource = { ...subject.resource, plural: "jobs" };
+  const { after } = await write(session, subject, { kind: "derive", resource, manifest });
+  return `Job ${after.metadata.name} created.`;
 }
 
 /** For the remedy of a problem, beside which "Delete" would mean the workload. */
@@ -171,5 +205,5 @@ export const DELETE_POD: Action = {
 export const RESUME_ROLLOUT: Action = {
   ...{ label: "Resume", key: "", verb: "patch", applies: () => true },
   confirm: "Resume {}? Its pods are replaced if its template has changed.",
-  run: (session, target) => patch(session, target, { spec: { paused: null } }),
+  run: setSpec({ paused: null }, "Resumed."),
 };

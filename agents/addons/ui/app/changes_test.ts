@@ -1,6 +1,6 @@
 /** Tests of the pure parts of roll back. */
 import assert from "node:assert/strict";
-import { changedFields, type Revision, revisionsOf, templateOf } from "./roll_back.ts";
+import { type Revision, revisionsOf, templateOf } from "./roll_back.ts";
 
 Deno.test("roll back finds the second newest revision of the workload", () => {
   const set = (revision: string, uid: string): Revision => ({
@@ -26,12 +26,4 @@ Deno.test("roll back restores the template without the controller's label", () =
     metadata: { labels: { app: "web" } },
     spec: { containers: [] },
   });
-});
-
-Deno.test("the changes of a rollback name each field with both values", () => {
-  const from = { containers: [{ name: "c", image: "a:2" }], nodeSelector: { disk: "nvme" } };
-  assert.deepEqual(changedFields(from, { containers: [{ name: "c", image: "a:1" }] }), [
-    ["containers[0].image", "a:2", "a:1"],
-    ["nodeSelector.disk", "nvme", "not set"],
-  ]);
 });

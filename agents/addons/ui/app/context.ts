@@ -9,6 +9,7 @@ import {
   useRef,
   useState,
 } from "preact/hooks";
+import type { Activities } from "./activities.ts";
 import type { ApiResource } from "./data/discovery.ts";
 import { type Forks, timeOfFork } from "./data/forks.ts";
 import { type ListSource, LiveList } from "./data/live_list.ts";
@@ -39,6 +40,7 @@ export interface Shell {
   readonly readForks: () => Promise<void>;
   /** Shows one line at the bottom of the page. */
   readonly announce: (text: string) => void;
+  readonly activities: Activities;
   /** Reads the resources again, for custom ones that are new. */
   readonly discoverAgain: () => Promise<void>;
 }

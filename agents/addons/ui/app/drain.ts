@@ -1,12 +1,18 @@
 /** Evicts the pods of a node, as `kubectl drain --ignore-daemonsets` does. */
 import type { Pod } from "../../../api/schema/generated/core_v1.ts";
+import type { Progress, Report } from "./activities.ts";
+import { delayOfDeletion } from "./delays.ts";
+import { describeProblem } from "./data/live_list.ts";
 import { objectPath, PODS } from "./data/paths.ts";
-import { daemonSetOf, type DrainedPod, type DrainState, lossIds, planDrain } from "./plan_drain.ts";
+import { daemonSetOf, type DrainState, lossIds, planDrain } from "./plan_drain.ts";
 import { RequestProblem, type Session } from "./data/session.ts";
+import { pause } from "./data/while_visible.ts";
+import { exactJson, itemOf, Outdated, see, type Subject, write } from "./data/write.ts";
 
-const RETRY_MILLIS = 5_000;
-const LONGEST_MILLIS = 10 * 60_000;
-const [NOT_FOUND, CONFLICT, TOO_MANY_REQUESTS] = [404, 409, 429];
+/** kubectl's pauses after a rejected eviction, and while pods terminate. */
+const PAUSE_MILLIS = { Blocked: 5_000, Running: 1_000 };
+const [UNAUTHORIZED, FORBIDDEN, NOT_FOUND, TOO_MANY_REQUESTS] = [401, 403, 404, 429];
+const MAX_NAMED = 3;
 const DAEMON_SETS = { group: "apps", version: "v1", plural: "daemonsets", isNamespaced: true };
 
 /** Errors: rejects if the pods or their DaemonSets can't be read. */
@@ -16,9 +22,9 @@ export async function readPods(
 ): Promise<Omit<DrainState, "budgets">> {
   const lists = await Promise.all(nodes.map((node) => {
     const selector = encodeURIComponent(`spec.nodeName=${node}`);
-    return session.json(`/api/v1/pods?fieldSelector=${selector}`);
+    return exactJson(session, `/api/v1/pods?fieldSelector=${selector}`);
   }));
-  const pods: Pod[] = lists.flatMap(({ items }) => items);
+  const pods: Pod[] = lists.flatMap((list) => list.items.map((pod: Pod) => itemOf(list, pod)));
   const missingDaemonSets = new Set<string>();
   for (const daemonSet of new Set(pods.map(daemonSetOf))) {
     if (daemonSet === null) continue;
@@ -31,61 +37,93 @@ export async function readPods(
   return { pods, missingDaemonSets };
 }
 
+interface Run {
+  readonly session: Session;
+  readonly node: Subject;
+  readonly accepted: readonly string[];
+  readonly signal: AbortSignal;
+  /** The pods just after the cordon. Replacements that tolerate it would be evicted without end. */
+  uids?: ReadonlySet<string>;
+}
+
 /**
- * @param accepted the `lossIds` that the user has accepted
- * @param report receives the remaining pods, and the reasons for their delay
- * Errors: rejects, without further evictions, if a pod has another loss.
+ * Continues until its pods have left or the node is uncordoned, also through an outage.
+ * @param accepted the `lossIds` that the user has accepted, separated by spaces
  */
 export async function drain(
   session: Session,
-  node: string,
-  accepted: readonly string[],
-  report: (text: string) => void,
-): Promise<void> {
-  const deadline = Date.now() + LONGEST_MILLIS;
+  node: Subject,
+  accepted: string,
+  report: Report,
+  signal: AbortSignal,
+): Promise<Progress> {
+  const run: Run = { session, node, accepted: accepted.split(" "), signal };
   for (;;) {
-    const left = planDrain({ ...await readPods(session, [node]), budgets: [] })
-      .filter(({ isEvicted }) => isEvicted);
-    if (left.length === 0) return;
-    const { spec } = await session.json(
-      objectPath({ ...PODS, plural: "nodes", isNamespaced: false }, "", node),
-    );
-    if (!spec?.unschedulable) throw new Error(`stopped, because ${node} is no longer cordoned`);
-    const unasked = left.find((pod) => lossIds(pod).some((id) => !accepted.includes(id)));
-    if (unasked !== undefined) {
-      throw new Error(
-        `stopped, because pod ${unasked.namespace}/${unasked.name} is new or has changed. ` +
-          `${unasked.effects.join(" ")} ${node} stays cordoned; drain it again to decide.`,
-      );
-    }
-    const delays = [];
-    for (const pod of left) delays.push(await evict(session, pod));
-    const at = Math.max(0, delays.findIndex((delay) => delay !== ""));
-    const { name, namespace } = left[at];
-    const pods = left.length === 1 ? "1 pod is" : `${left.length} pods are`;
-    const text = `${pods} still on ${node}. ${namespace}/${name}: ${delays[at] || "terminating"}`;
-    if (Date.now() > deadline) throw new Error(text);
-    report(`${text.replace(/\.?$/, ".")} Uncordon the node to stop.`);
-    await new Promise((resolve) => setTimeout(resolve, RETRY_MILLIS));
+    const progress = await evictAll(run).catch(progressAfter);
+    if (progress.state !== "Running" && progress.state !== "Blocked") return progress;
+    report(progress);
+    await pause(PAUSE_MILLIS[progress.state], signal);
+    if (signal.aborted) return progress;
   }
 }
 
-/** @returns why a PodDisruptionBudget delays the eviction; "" if none does */
-async function evict(session: Session, { name, namespace, uid }: DrainedPod): Promise<string> {
-  const path = objectPath(PODS, namespace, name);
-  const body = {
-    apiVersion: "policy/v1",
-    kind: "Eviction",
-    metadata: { name, namespace },
-    // Not a later pod with the same name.
-    deleteOptions: { preconditions: { uid } },
-  };
-  try {
-    await session.request(`${path}/eviction`, { method: "POST", body });
-  } catch (error) {
-    if (!(error instanceof RequestProblem)) throw error;
-    if (error.code === TOO_MANY_REQUESTS) return error.causes[0]?.message ?? error.message;
-    if (error.code !== NOT_FOUND && error.code !== CONFLICT) throw error;
+function progressAfter(error: unknown): Progress {
+  const text = describeProblem(error);
+  const isFinal = error instanceof Outdated ||
+    (error instanceof RequestProblem && [UNAUTHORIZED, FORBIDDEN].includes(error.code));
+  return isFinal ? { state: "Stopped", text } : { state: "Blocked", text: `${text} Trying again.` };
+}
+
+/** Tries each pod once; none if one of them has a loss that the user has not accepted. */
+async function evictAll(run: Run): Promise<Progress> {
+  const { accepted, node, session, signal } = run;
+  const { object } = await see(session, node, node.object.metadata.uid);
+  if (!object.spec?.unschedulable) {
+    return { state: "Stopped", text: "The node is no longer cordoned." };
   }
-  return "";
+  const state = await readPods(session, [node.name]);
+  const all = planDrain({ ...state, budgets: [] }).filter(({ isEvicted }) => isEvicted);
+  const uids = run.uids ??= new Set(all.map(({ uid }) => uid));
+  const left = all.filter(({ uid }) => uids.has(uid));
+  if (left.length === 0) {
+    const names = all.slice(0, MAX_NAMED).map(({ name, namespace }) => `${namespace}/${name}`);
+    const later = all.length === 0
+      ? ""
+      : ` It has got new pods despite the cordon (${all.length}), such as ${names.join(", ")}.`;
+    return { state: "Done", text: `The node is drained, and stays cordoned.${later}` };
+  }
+  const unasked = left.find((pod) => lossIds(pod).some((id) => !accepted.includes(id)));
+  if (unasked !== undefined) {
+    const text = `Pod ${unasked.namespace}/${unasked.name} is new or has changed. ` +
+      `${unasked.effects.join(" ")} The node stays cordoned; drain it again to decide.`;
+    return { state: "Stopped", text };
+  }
+  const pods = left.map(({ uid }) => state.pods.find(({ metadata }) => metadata.uid === uid)!);
+  const [blocks, delays]: string[][] = [[], []];
+  for (const pod of pods) {
+    signal.throwIfAborted();
+    const { deletionTimestamp, name, namespace } = pod.metadata;
+    const block = deletionTimestamp ? "" : await evict(session, pod);
+    if (block !== "") blocks.push(`${namespace}/${name}: ${block}`);
+    if (deletionTimestamp) delays.push(`${namespace}/${name}: ${delayOfDeletion(pod)}`);
+  }
+  const count = left.length === 1 ? "1 pod is" : `${left.length} pods are`;
+  const text = [`${count} left.`, ...[...blocks, ...delays].slice(0, MAX_NAMED)].join(" ");
+  return { state: blocks.length > 0 ? "Blocked" : "Running", text };
+}
+
+/** @returns why the server rejects the eviction; "" if it does not */
+async function evict(session: Session, pod: Pod): Promise<string> {
+  const { name = "", namespace = "" } = pod.metadata;
+  try {
+    await write(session, { resource: PODS, namespace, name, object: pod }, { kind: "evict" });
+    return "";
+  } catch (error) {
+    // The next round has the pod's new state.
+    if (error instanceof Outdated) return "";
+    if (!(error instanceof RequestProblem) || error.code === UNAUTHORIZED) throw error;
+    if (error.code === NOT_FOUND) return "";
+    const budget = error.code === TOO_MANY_REQUESTS && error.causes[0]?.message;
+    return budget ? `${budget}.` : describeProblem(error).replace(/^Internal error occurred: /, "");
+  }
 }

@@ -60,29 +60,6 @@ export function plainText(text: string): string {
     .replace(/[\x00-\x08\x0b-\x1f\x7f]/g, "");
 }
 
-/** Field ownership fills most of an object's text, and no user edits it. */
-export function withoutManagedFields(yaml: string): string {
-  return yaml.replace(/^ {2}managedFields:\n(?: {2}- .*\n| {3,}.*\n)*/m, "");
-}
-
-/** @returns the message of a Status that the server wrote as YAML; undefined for other text */
-export function yamlMessage(text: string): string | undefined {
-  const [, value] = /^message: (.*(?:\n .*)*)/m.exec(text) ?? [];
-  if (value === undefined) return undefined;
-  const line = value.replace(/^[|>][+-]?\n/, "").replace(/\s*\n\s*/g, " ").trim();
-  if (line.startsWith("'")) return line.slice(1, -1).replaceAll("''", "'");
-  return line.startsWith('"') ? line.slice(1, -1).replace(/\\(["\\])/g, "$1") : line;
-}
-
-/** The editable text of an object, without the parts that change by themselves. */
-export function withoutStatus(yaml: string): string {
-  return yaml.replace(/^status:.*\n(?: .*\n|\n)*/m, "")
-    .replace(
-      /^metadata:\n(?: .*\n|\n)*/m,
-      (metadata) => metadata.replace(/^ {2}(generation|resourceVersion): .*\n/gm, ""),
-    );
-}
-
 /** Shows the characters that would reverse the text after them. */
 export function withVisibleMarks(text: string): string {
   return text.replace(

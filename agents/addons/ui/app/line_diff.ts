@@ -1,6 +1,5 @@
 /** PURE. The lines that two texts share, and those that only one of them has. */
 import { diffArrays } from "diff";
-import { diff3Merge, merge } from "node-diff3";
 
 export interface DiffLine {
   /** `-` = only in the first text, `+` = only in the second, ` ` = in both. */
@@ -34,20 +33,4 @@ export function changedParts(lines: readonly DiffLine[], around = 3): (DiffLine 
     parts.push(line);
   });
   return parts;
-}
-
-/** @returns the base with the changes of both texts; null if they change the same place */
-export function mergeChanges(base: string, own: string, others: string): string | null {
-  const [ours, common, theirs] = [own, base, others].map((text) => text.split("\n"));
-  const { conflict, result } = merge(ours, common, theirs, { excludeFalseConflicts: false });
-  return conflict ? null : result.join("\n");
-}
-
-const VERSION = /^ {2}resourceVersion: .*$/m;
-
-/** @returns an object's text with the changes of both, and the own lines where both have changed it */
-export function mergePreferringOwn(base: string, own: string, others: string): string {
-  const [ours, common, theirs] = [own, base, others].map((text) => text.split("\n"));
-  return diff3Merge(ours, common, theirs).flatMap(({ conflict, ok }) => ok ?? conflict!.a)
-    .join("\n").replace(VERSION, (line) => VERSION.exec(others)?.[0] ?? line);
 }

@@ -1,6 +1,8 @@
 /** The web UI: signs the user in, discovers the server's resources, and shows the page of the link. */
 import { render } from "preact";
 import { useEffect, useMemo, useState } from "preact/hooks";
+import { Activities } from "./activities.ts";
+import { ActivityList } from "./components/activity_list.tsx";
 import { AdvisePage } from "./pages/advise_page.tsx";
 import { forgetLists, type Shell, ShellContext, useKeys, useShell } from "./context.ts";
 import { CreatePage } from "./pages/create_page.tsx";
@@ -18,7 +20,7 @@ import { Help, Search } from "./components/navigation.tsx";
 import { ObjectPage } from "./pages/object_page.tsx";
 import { OverviewPage } from "./pages/overview_page.tsx";
 import { finishIssuerSignIn } from "./data/issuer_sign_in.ts";
-import { forgetDrafts } from "./components/object_text.tsx";
+import { forgetDrafts, hasUnsavedText } from "./drafts.ts";
 import { Part } from "./components/part.tsx";
 import { linkTo, parseRoute, type Route } from "./route.ts";
 import { SchedulerPage } from "./pages/scheduler_page.tsx";
@@ -29,7 +31,14 @@ import { forgetHistory } from "./usage/kept_history.ts";
 import { retryMillis } from "./data/while_visible.ts";
 
 const session = new Session();
+const activities = new Activities();
 const NOTICE_MILLIS = 6_000;
+
+/** The losses of a user who leaves the page or signs out. */
+function lossesOfLeaving(): string[] {
+  const stopped = activities.running.map(({ title }) => `"${title}" stops.`);
+  return hasUnsavedText() ? [...stopped, "Your unsaved text is lost."] : stopped;
+}
 
 /** A link of `balsa up` contains a code that is valid once. */
 async function redeemCode(): Promise<string | null> {
@@ -93,6 +102,7 @@ function App() {
       forgetLists();
       forgetHistory();
       forgetDrafts();
+      activities.dismiss();
       setProblem(null);
       setOffer(null);
     };
@@ -115,7 +125,11 @@ function App() {
   }
   if (offer === undefined) return null;
   if (offer === null) return <SignInPage session={session} reason={problem} onSignedIn={begin} />;
-  const signOut = () => void session.signOut().then(setProblem);
+  const signOut = () => {
+    const losses = lossesOfLeaving();
+    if (losses.length > 0 && !confirm(`Sign out? ${losses.join(" ")}`)) return;
+    void session.signOut().then(setProblem);
+  };
   const discoverAgain = () =>
     discover(session).then(
       (resources) => setOffer((last) => last && { ...last, resources }),
@@ -185,7 +199,7 @@ function Frame({ discoverAgain, forks: first, local, resources, signOut, user }:
   const renewedMillis = useTimeOf(session, at);
   // A mark knows its time better than the last renewal of a lease.
   const atMillis = at !== "" && Number(route.query.time) || renewedMillis;
-  // Also a text that is repeated, as while pods can't be evicted, stays visible.
+  // A text that is repeated is shown for the whole time again.
   const announce = (text: string) => setNotice({ text });
   const shell: Shell = useMemo(
     () => ({
@@ -197,6 +211,7 @@ function Frame({ discoverAgain, forks: first, local, resources, signOut, user }:
       local,
       namespace,
       announce,
+      activities,
       discoverAgain,
       ...forks,
     }),
@@ -257,6 +272,7 @@ function Layout({ route, signOut }: Pick<FrameProps, "signOut"> & { readonly rou
       <main tabIndex={0}>
         <Part key={place} name="This page">{pageOf(route)}</Part>
       </main>
+      <ActivityList />
     </div>
   );
 }
@@ -298,4 +314,9 @@ function pageOf(route: Route) {
   }
 }
 
+addEventListener("beforeunload", (event) => {
+  if (lossesOfLeaving().length > 0) event.preventDefault();
+});
+addEventListener("pagehide", () => activities.save(sessionStorage));
+activities.restore(sessionStorage);
 render(<App />, document.getElementById("app")!);

@@ -1,11 +1,29 @@
 /** Returns a workload to an earlier revision, as `kubectl rollout undo` does. */
-import { listPath, MANAGER, objectPath, type Target } from "./data/paths.ts";
+import type { KubeObject } from "../../../api/meta.ts";
+import { delayOfPods } from "./delays.ts";
+import { changedFields, mergePatchOf } from "./fields.ts";
+import { REVISION } from "./object_state.ts";
+import { listPath } from "./data/paths.ts";
 import type { Session } from "./data/session.ts";
+import { exactJson, type Subject, write } from "./data/write.ts";
 
-const REVISION = "deployment.kubernetes.io/revision";
 const HASH = "pod-template-hash";
+/**
+ * A Deployment keeps these annotations, and gets all others from the ReplicaSet.
+ * Source: kubectl's pkg/polymorphichelpers/rollback.go.
+ */
+const KEPT: readonly string[] = [
+  "kubectl.kubernetes.io/last-applied-configuration",
+  REVISION,
+  "deployment.kubernetes.io/revision-history",
+  "deployment.kubernetes.io/desired-replicas",
+  "deployment.kubernetes.io/max-replicas",
+  "deprecated.deployment.rollback.to",
+];
 
 interface Template {
+  /** A directive in a ControllerRevision. */
+  readonly $patch?: string;
   readonly metadata?: { readonly labels?: Readonly<Record<string, string>> };
   readonly spec?: { readonly containers?: readonly { readonly image?: string }[] };
 }
@@ -33,52 +51,44 @@ export function revisionsOf(revisions: readonly Revision[], uid: string): Revisi
     .sort((a, b) => numberOf(b) - numberOf(a));
 }
 
-/** Errors: rejects if the workload can't be rolled back. */
-export async function readRevisions(session: Session, { resource, namespace, name }: Target) {
-  const { metadata, spec } = await session.json(objectPath(resource, namespace, name));
-  if (spec.paused) throw new Error("the rollout is paused: resume it first");
+/** Errors: rejects if the workload has no earlier revision. */
+export async function readRevisions(session: Session, { resource, namespace, object }: Subject) {
   const kept = resource.plural === "deployments" ? "replicasets" : "controllerrevisions";
-  const { items } = await session.json(listPath({ ...resource, plural: kept }, namespace));
-  const revisions = revisionsOf(items, metadata.uid);
-  if (revisions.length < 2) throw new Error("there is no earlier revision");
+  const { items } = await exactJson(session, listPath({ ...resource, plural: kept }, namespace));
+  const revisions = revisionsOf(items, object.metadata.uid!);
+  if (revisions.length < 2) throw new Error("There is no earlier revision");
   return revisions;
 }
 
 /** @param wanted the number of a revision; "" = the previous one */
-export async function rollBack(session: Session, target: Target, wanted: string): Promise<void> {
-  const path = objectPath(target.resource, target.namespace, target.name);
-  const isDeployment = target.resource.plural === "deployments";
-  const previous = (await readRevisions(session, target)).slice(1)
-    .find((revision) => wanted === "" || numberOf(revision) === Number(wanted));
-  if (previous === undefined) throw new Error(`there is no earlier revision ${wanted} any more`);
-  await session.request(`${path}?${MANAGER}`, {
-    method: "PATCH",
-    ...isDeployment
-      ? {
-        contentType: "application/json-patch+json",
-        body: [{ op: "replace", path: "/spec/template", value: templateOf(previous) }],
-      }
-      : { contentType: "application/strategic-merge-patch+json", body: previous.data },
-  });
+export async function rollBack(session: Session, subject: Subject, wanted: string) {
+  const { object } = subject;
+  const revision = (await readRevisions(session, subject)).slice(1)
+    .find((one) => wanted === "" || numberOf(one) === Number(wanted));
+  if (revision === undefined) throw new Error(`There is no earlier revision ${wanted} any more`);
+  const number = numberOf(revision);
+  if (changedFields(object.spec.template, templateOf(revision)).length === 0) {
+    return `Skipped: its template is already that of revision ${number}.`;
+  }
+  const patch = mergePatchOf(object, rolledBack(object, revision));
+  await write(session, subject, { kind: "patch", patch });
+  return `Rolled back to revision ${number}. ${delayOfPods(object)}`.trim();
+}
+
+/** PURE. */
+export function rolledBack(object: KubeObject, revision: Revision): KubeObject {
+  const spec = { ...object.spec, template: templateOf(revision) };
+  if (object.kind !== "Deployment") return { ...object, spec };
+  const annotations = Object.fromEntries([
+    ...Object.entries(object.metadata.annotations ?? {}).filter(([name]) => KEPT.includes(name)),
+    ...Object.entries(revision.metadata.annotations ?? {}).filter(([name]) => !KEPT.includes(name)),
+  ]);
+  return { ...object, metadata: { ...object.metadata, annotations }, spec };
 }
 
 /** PURE. Without the label that the controller adds. */
 export function templateOf({ data, spec = data?.spec }: Revision): Template {
-  const { metadata, ...rest } = spec!.template;
-  const { [HASH]: _, ...labels } = metadata?.labels ?? {};
+  const { $patch: _directive, metadata, ...rest } = spec!.template;
+  const { [HASH]: _hash, ...labels } = metadata?.labels ?? {};
   return { ...rest, metadata: { ...metadata, labels } };
-}
-
-/** PURE. The path and both values of each field that differs. */
-export function changedFields(from: unknown, to: unknown, path = ""): string[][] {
-  if (JSON.stringify(from) === JSON.stringify(to)) return [];
-  const sides = [from, to];
-  if (!sides.every((side) => side === undefined || (typeof side === "object" && side !== null))) {
-    return [[path, ...sides.map((side) => side === undefined ? "not set" : String(side))]];
-  }
-  const [a, b] = sides.map((side) => (side ?? {}) as Record<string, unknown>);
-  return Object.keys({ ...a, ...b }).flatMap((key) => {
-    const inner = Array.isArray(from ?? to) ? `${path}[${key}]` : `${path}${path && "."}${key}`;
-    return changedFields(a[key], b[key], inner);
-  });
 }

@@ -40,6 +40,8 @@ export interface Row {
   readonly workload?: string;
   /** The last change by a client, other than of the status; only in lists that need it. */
   readonly change?: Change;
+  /** Set only while its deletion waits. */
+  readonly isTerminating?: true;
   /** The text that a filter searches; set by the view. */
   text?: string;
   /** Replaces the name of a cluster-scoped object for sorting: gpu-2 before gpu-10. Set by the view. */

@@ -1,9 +1,10 @@
 /** Actions that remove a constraint of a pending pod from the pod or from its workload. */
 import { isStateTaint } from "../../../api/placement.ts";
 import type { Action } from "./actions.ts";
-import { MANAGER, objectPath } from "./data/paths.ts";
+import { write } from "./data/write.ts";
 
 interface PodSpec {
+  readonly nodeSelector?: Readonly<Record<string, string>>;
   readonly tolerations?: readonly object[];
 }
 
@@ -11,7 +12,7 @@ export interface Fix {
   readonly label: string;
   /** {} names the object. */
   readonly question: string;
-  /** The merge patch of a pod's spec. */
+  /** The merge patch of a pod's spec. Errors: throws if the spec lacks the constraint. */
   readonly patchOf: (spec: PodSpec) => object;
 }
 
@@ -39,13 +40,16 @@ export function fixOf(demand: string, kind: string): Fix | null {
       patchOf: ({ tolerations = [] }) => ({ tolerations: [...tolerations, added] }),
     };
   }
-  const [, label] = /^nodeSelector ([^=\s]+)=\S*$/.exec(demand) ?? [];
+  const [, label, wanted] = /^nodeSelector ([^=\s]+)=(\S*)$/.exec(demand) ?? [];
   // The selector of an existing pod can't be removed.
   if (label === undefined || kind === "Pod") return null;
   return {
     label: "Remove selector",
     question: `Remove the ${demand} from {}?${EFFECTS[kind]}`,
-    patchOf: () => ({ nodeSelector: { [label]: null } }),
+    patchOf({ nodeSelector }) {
+      if (nodeSelector?.[label] !== wanted) throw new Error(`Its template has no ${demand} now`);
+      return { nodeSelector: { [label]: null } };
+    },
   };
 }
 
@@ -53,18 +57,14 @@ export function fixOf(demand: string, kind: string): Fix | null {
 export function actionOf({ label, patchOf, question }: Fix, onDone: () => void): Action {
   return {
     ...{ label, key: "", verb: "patch", applies: () => true, confirm: question },
-    async run(session, { resource, namespace, name }) {
-      const path = objectPath(resource, namespace, name);
-      const { metadata: { resourceVersion }, spec } = await session.json(path);
-      const change = resource.kind === "Pod"
+    async run(session, subject) {
+      const { kind, spec } = subject.object;
+      const change = kind === "Pod"
         ? patchOf(spec)
         : { template: { spec: patchOf(spec.template.spec) } };
-      await session.request(`${path}?${MANAGER}`, {
-        method: "PATCH",
-        body: { metadata: { resourceVersion }, spec: change },
-        contentType: "application/merge-patch+json",
-      });
+      await write(session, subject, { kind: "patch", patch: { spec: change } });
       onDone();
+      return "Changed.";
     },
   };
 }

@@ -15,9 +15,9 @@ Deno.test("a fix keeps other tolerations, and is offered only where it is allowe
       }],
     },
   );
-  assert.deepEqual(fixOf("nodeSelector disk=nvme", "Deployment")!.patchOf({}), {
-    nodeSelector: { disk: null },
-  });
+  const { patchOf } = fixOf("nodeSelector disk=nvme", "Deployment")!;
+  assert.deepEqual(patchOf({ nodeSelector: { disk: "nvme" } }), { nodeSelector: { disk: null } });
+  assert.throws(() => patchOf({ nodeSelector: { disk: "ssd" } }), /has no nodeSelector disk=nvme/);
   assert.equal(fixOf("nodeSelector disk=nvme", "Pod"), null);
   assert.equal(fixOf("untolerated taint gpu:NoSchedule", "Job"), null);
   assert.equal(fixOf("untolerated taint node.kubernetes.io/not-ready:NoSchedule", "Pod"), null);

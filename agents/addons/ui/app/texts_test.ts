@@ -2,15 +2,7 @@
 import assert from "node:assert/strict";
 import fc, { ANY_CHARACTER } from "fast-check";
 import { findResource, resourcesOf } from "./data/discovery.ts";
-import {
-  formatAge,
-  plainText,
-  timeOfAge,
-  toneOf,
-  withoutManagedFields,
-  withoutStatus,
-  yamlMessage,
-} from "./formats.ts";
+import { formatAge, plainText, timeOfAge, toneOf } from "./formats.ts";
 import { allows, rulesOf } from "./data/permissions.ts";
 import { linkTo, parseRoute } from "./route.ts";
 import { scaled } from "../../../../tests/scale.ts";
@@ -45,15 +37,6 @@ Deno.test("ages have kubectl's form", () => {
   for (const cell of ["<unknown>", "", 3, null]) assert.equal(timeOfAge(cell, 0), cell);
 });
 
-Deno.test("the message of a YAML status is shown as its text", () => {
-  const status = (message: string) => `kind: Status\nmessage: ${message}\nreason: Conflict\n`;
-  assert.equal(yamlMessage(status(`pods "a" not found`)), 'pods "a" not found');
-  assert.equal(yamlMessage(status("'on: it''s\n  changed'")), "on: it's changed");
-  assert.equal(yamlMessage(status('"a \\"b\\""')), 'a "b"');
-  assert.equal(yamlMessage(status("|-\n  a\n  b")), "a b");
-  assert.equal(yamlMessage("bad gateway"), undefined);
-});
-
 Deno.test("a log can't control the page like a terminal", () => {
   assert.equal(
     plainText("\x1b[31mred\x1b[0m \x1b]0;title\x07text\r\x1b[2Kend\tx\b"),
@@ -63,14 +46,6 @@ Deno.test("a log can't control the page like a terminal", () => {
     // deno-lint-ignore no-control-regex
     assert.doesNotMatch(plainText(text), /[\x00-\x08\x0b-\x1f\x7f]/);
   }));
-});
-
-Deno.test("an object's text has no field ownership", () => {
-  const yaml =
-    "metadata:\n  managedFields:\n    - manager: a\n      f: {}\n    - manager: b\n  name: x\nspec: {}\n";
-  assert.equal(withoutManagedFields(yaml), "metadata:\n  name: x\nspec: {}\n");
-  const flat = yaml.replaceAll("\n    ", "\n  ").replace("  managedFields", "  managedFields");
-  assert.equal(withoutManagedFields(flat), "metadata:\n  name: x\nspec: {}\n");
 });
 
 Deno.test("colours mark states only in columns that have them", () => {
@@ -143,13 +118,4 @@ Deno.test("an action is offered only if a rule allows it", () => {
 
 Deno.test("text can't reverse its direction unnoticed", () => {
   assert.equal(plainText("\u202eabc\u2066"), "<U+202E>abc<U+2066>");
-});
-
-Deno.test("status and versions are not among the changes of users", () => {
-  const metadata = 'metadata:\n  generation: 2\n  name: a\n  resourceVersion: "7"\n';
-  const spec = "spec:\n  generation: 1\n  status: on\n";
-  assert.equal(
-    withoutStatus(`${metadata}${spec}status:\n  conditions:\n  - type: Ready\ntype: x\n`),
-    `metadata:\n  name: a\n${spec}type: x\n`,
-  );
 });

@@ -33,7 +33,7 @@ export interface Backend {
   /** Errors: throws or rejects with ApiError, or with the reason why the cluster is unreachable. */
   handle(request: ApiRequest): ApiResponse | Promise<ApiResponse>;
   /** Closes the session's connections; the only session is that of the link. */
-  signedOut?(): void;
+  signedOut?(request: ApiRequest): void | Promise<void>;
   close(): void | Promise<void>;
 }
 
@@ -105,7 +105,7 @@ function pipelineOf(
       if (isPublic(request)) {
         const response = await servePage(request, signIn);
         const isSignOut = request.method === "DELETE" && response.status === 200;
-        if (isSignOut) backends.forEach((backend) => backend.signedOut?.());
+        if (isSignOut) await Promise.all(backends.map((backend) => backend.signedOut?.(request)));
         return response;
       }
       try {

@@ -76,7 +76,6 @@ export interface Questions {
     readonly parameters: { readonly text: string };
     readonly answer: readonly Manifest[];
   };
-  yaml: { readonly parameters: { readonly object: unknown }; readonly answer: string };
 }
 
 export interface Question<Name extends keyof Questions = keyof Questions> {

@@ -2,11 +2,9 @@
  * Runs the scheduler's own code in a web worker, so that large clusters neither load the server nor
  * block the page.
  */
-import { stringify } from "yaml";
 import type { KubeObject } from "../../../api/meta.ts";
 import type { Resource } from "../../../api/resource.ts";
 import { nodeMetrics, nodes, pods } from "../../../api/resources.ts";
-import { objectsIn } from "../../../api/text/manifest_objects.ts";
 import type { Node, Pod } from "../../../api/types.ts";
 import { filterMessage, isOutdated, workloadNameOf } from "../../../api/workload_problems.ts";
 import {
@@ -20,6 +18,7 @@ import {
 import { publishedPolicy } from "../../../kube_scheduler/config/published.ts";
 import { findExplanation, runningConfig } from "../../../lab/explain/find_explanation.ts";
 import { ApiReader } from "./api_reader.ts";
+import { manifestsIn } from "./manifests.ts";
 import { nodeLoads, type NodeUsage } from "./node_loads.ts";
 import type { Question, Questions, WorkerResponse } from "./questions.ts";
 
@@ -63,19 +62,7 @@ const HANDLERS: Handlers = {
     return nodeLoads(nodeList.items, podList.items, usage.items as unknown as NodeUsage[]);
   },
 
-  manifests(_client, { text }) {
-    const manifests = [...objectsIn("text", text)].map(({ line, object }) => {
-      const { apiVersion, kind, metadata } = object;
-      if (!apiVersion || !kind || !metadata?.name) {
-        throw new Error(`line ${line}: the object needs apiVersion, kind and metadata.name`);
-      }
-      const { name, namespace = "" } = metadata;
-      return { apiVersion, kind, name, namespace, json: JSON.stringify(object) };
-    });
-    return Promise.resolve(manifests);
-  },
-
-  yaml: (_client, { object }) => Promise.resolve(stringify(object)),
+  manifests: (_client, { text }) => Promise.resolve(manifestsIn(text)),
 };
 
 async function staleNoteOf(client: ApiReader, pod: KubeObject): Promise<string> {

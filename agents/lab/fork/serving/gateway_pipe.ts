@@ -17,6 +17,8 @@ interface PipedRequest {
   readonly method: string;
   readonly path: string;
   readonly query: string;
+  /** The header, which connects the sessions of forks with that of their user. */
+  readonly authorization?: string;
   /** Base64. */
   readonly body: string;
 }
@@ -96,9 +98,12 @@ export async function servePipedGateway(): Promise<never> {
   const gateway = openForkGateway(source);
   const { send } = standardLines(Infinity);
   for await (const line of linesOf(Deno.stdin.readable)) {
-    const { id, options, body, ...head }: PipedRequest & { id: number } = JSON.parse(line);
+    const { id, options, authorization, body, ...head }: PipedRequest & { id: number } = JSON.parse(
+      line,
+    );
     source.options = options;
-    const request = { ...head, header: () => undefined, body: Uint8Array.fromBase64(body) };
+    const header = (name: string) => name === "authorization" ? authorization : undefined;
+    const request = { ...head, header, body: Uint8Array.fromBase64(body) };
     gateway.handle({ ...request, user: ANONYMOUS }).then(({ status, body }) => {
       const text = body.kind === "bytes" ? new TextDecoder().decode(body.bytes) : "";
       send(JSON.stringify({ id, status, text }));

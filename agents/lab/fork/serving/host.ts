@@ -116,8 +116,12 @@ export class ForkHost implements Forks {
     return this.#find(name).fork.image();
   }
 
-  link(name: string): string {
-    return `${this.info(name).server}/ui/#code=${this.#signIn.createCode(FORK_USER)}`;
+  link(name: string, origin = ""): string {
+    return `${this.info(name).server}/ui/#code=${this.#signIn.createCode(FORK_USER, origin)}`;
+  }
+
+  signOut(origin: string): void {
+    this.#signIn.endDerived(origin);
   }
 
   async discard(name: string): Promise<void> {

@@ -12,6 +12,7 @@ import {
   type ApiResponse,
   jsonResponse,
 } from "../../../apiserver/requests/message.ts";
+import { bearerOf } from "../../../apiserver/http/sign_in.ts";
 import { adviseApply } from "../../advise/apply/apply.ts";
 import { performFit } from "../../advise/fit/fit.ts";
 import { adviseNodes } from "../../advise/nodes/nodes.ts";
@@ -34,8 +35,13 @@ export interface Forks {
   add(fork: Fork, name: string | null, parent: string | null): Promise<ForkInfo>;
   info(name: string): ForkInfo;
   imageOf(name: string): Promise<Image>;
-  /** The address of a fork's web UI, which signs in once. */
-  link(name: string): string;
+  /**
+   * The address of a fork's web UI, which signs in once.
+   * @param origin the token that requests it
+   */
+  link(name: string, origin: string): string;
+  /** Ends the links and sessions that came from a token. */
+  signOut(origin: string): void;
   discard(name: string): Promise<void>;
 }
 
@@ -82,7 +88,8 @@ const route = routerOf<Call, unknown>({
     if (subject.name === null) await fork.open();
     return await forks.add(fork, name || null, subject.name);
   },
-  "POST /forks/:name/link": ({ forks }, { name }) => ({ url: forks.link(name) }),
+  "POST /forks/:name/link": (call, { name }) => ({ url: call.forks.link(name, bearerOf(call)) }),
+  "DELETE /sessions": (call) => call.forks.signOut(bearerOf(call)),
   "DELETE /forks/:name": ({ forks }, { name }) => forks.discard(name),
   "POST /advise/:topic{nodes|start|apply|fit|resilience}": async (
     { forks: { questions }, subject, query, body },

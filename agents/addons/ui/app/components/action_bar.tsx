@@ -1,5 +1,5 @@
 /** Buttons and keys for the actions on the selected objects. */
-import { useEffect, useRef, useState } from "preact/hooks";
+import { useEffect, useState } from "preact/hooks";
 import { type Action, ACTIONS } from "../actions.ts";
 import { AutoscalerNote } from "./autoscaler_note.tsx";
 import { type Shell, useKeys, useShell } from "../context.ts";
@@ -8,9 +8,12 @@ import { DrainQuestion } from "./drain_question.tsx";
 import { describeProblem } from "../data/live_list.ts";
 import { objectPath, PODS } from "../data/paths.ts";
 import { allows, NODES, type ResourceRule, rulesIn } from "../data/permissions.ts";
+import { nameOf, perform, prepare } from "../perform.ts";
+import { Question, type QuestionProps } from "./question.tsx";
 import { RollBackQuestion } from "./roll_back_question.tsx";
 import { linkTo, type Page } from "../route.ts";
 import { selectorText } from "../selectors.ts";
+import type { Subject } from "../data/write.ts";
 
 const RETRY_MILLIS = 5_000;
 const MAX_NAMED = 10;
@@ -18,6 +21,8 @@ const MAX_NAMED = 10;
 export interface Chosen {
   readonly namespace: string;
   readonly name: string;
+  /** Absent if the page knows the object only by its name. */
+  readonly uid?: string;
   /** True for a cordoned node and a suspended CronJob. */
   readonly isPaused: boolean;
 }
@@ -33,7 +38,7 @@ export interface ActionBarProps {
 
 export function ActionBar({ resource, rows, isSelected, only }: ActionBarProps) {
   const shell = useShell();
-  const { announce, at, session } = shell;
+  const { at } = shell;
   const [asked, setAsked] = useState<Asked | null>(null);
   const rules = useRules(rows[0]?.namespace ?? "");
   const offered = typeof only === "object"
@@ -42,24 +47,21 @@ export function ActionBar({ resource, rows, isSelected, only }: ActionBarProps) 
   // An earlier state can't be changed.
   const usable = rows.length === 0 || at !== ""
     ? []
-    : offered.filter(({ applies, needs = resource, pauses, subresource, verb }) =>
-      applies(resource) &&
+    : offered.filter(({ alsoNeeds = [], applies, needs = resource, pauses, subresource, verb }) =>
+      applies(resource) && alsoNeeds.every((access) => allows(rules, access)) &&
       rows.some(({ isPaused }) => isPaused !== pauses) &&
       rows.every(({ name }) => allows(rules, { verb, resource: needs, subresource, name }))
     );
-  const start = (action: Action) => {
-    if (action.confirm === undefined && action.question === undefined && !action.isDrain) {
-      void run({ action, rows }, "");
-    } else setAsked({ action, rows });
+  const start = async (action: Action) => {
+    const subjects = await prepare(shell, action, rows.map((row) => ({ ...row, resource })));
+    const next = { action, subjects, count: rows.length };
+    if (subjects.length === 0) return;
+    if (action.confirm || action.question || action.isDrain) setAsked(next);
+    else answer(next, "");
   };
-  const run = async ({ action, rows }: Asked, value: string) => {
+  const answer = (question: Asked, value: string) => {
     setAsked(null);
-    const results = await Promise.allSettled(
-      rows.map((row) => action.run(session, { resource, ...place(row) }, value, announce)),
-    );
-    const failed = results.find((result) => result.status === "rejected");
-    const done = `${action.label}: ${nameOf(resource, rows)}`;
-    announce(failed === undefined ? done : `${done}: ${describeProblem(failed.reason)}`);
+    void perform(shell, question.action, question, value);
   };
   const pages = rows.length === 0 || only ? [] : linksOf(shell, { resource, rows }, rules);
   useKeys(
@@ -86,11 +88,11 @@ export function ActionBar({ resource, rows, isSelected, only }: ActionBarProps) 
         </button>
       ))}
       {asked && (
-        <Question
+        <ActionQuestion
+          key={asked}
           {...asked}
-          resource={resource}
-          object={nameOf(resource, asked.rows)}
-          onAnswer={(value) => run(asked, value)}
+          names={namesOf(asked.subjects)}
+          onAnswer={(value) => answer(asked, value)}
           onCancel={() => setAsked(null)}
         />
       )}
@@ -101,7 +103,9 @@ export function ActionBar({ resource, rows, isSelected, only }: ActionBarProps) 
 /** The objects that the prompt is about: the list can change before the user confirms. */
 interface Asked {
   readonly action: Action;
-  readonly rows: readonly Chosen[];
+  readonly subjects: readonly Subject[];
+  /** Of the chosen objects, including those for which the action has failed already. */
+  readonly count: number;
 }
 
 interface Link {
@@ -153,13 +157,12 @@ function linksOf(
   return all.flatMap(([isOffered, label, keys, open]) => isOffered ? [{ label, keys, open }] : []);
 }
 
-const place = ({ name, namespace }: Chosen) => ({ name, namespace });
-
-function nameOf({ kind, plural }: ApiResource, rows: readonly Chosen[]): string {
-  const names = rows.slice(0, MAX_NAMED)
+function namesOf(subjects: readonly Subject[]): string {
+  const [{ length }, { plural }] = [subjects, subjects[0].resource];
+  if (length === 1) return nameOf(subjects[0]);
+  const names = subjects.slice(0, MAX_NAMED)
     .map(({ name, namespace }) => namespace === "" ? name : `${namespace}/${name}`).join(", ");
-  if (rows.length === 1) return `${kind} ${names}`;
-  return `${rows.length} ${plural} (${names}${rows.length > MAX_NAMED ? ", …" : ""})`;
+  return `${length} ${plural} (${names}${length > MAX_NAMED ? ", …" : ""})`;
 }
 
 /** The user's permissions in a namespace, or cluster-wide for ""; none until they are known. */
@@ -178,60 +181,37 @@ export function useRules(namespace: string): readonly ResourceRule[] {
   return rules;
 }
 
-interface QuestionProps extends Asked {
-  readonly resource: ApiResource;
-  readonly object: string;
-  readonly onAnswer: (value: string) => void;
-  readonly onCancel: () => void;
+function ActionQuestion(props: QuestionProps) {
+  const { action, subjects } = props;
+  if (action.label === "Roll back" && subjects.length === 1) return <RollBackQuestion {...props} />;
+  return action.isDrain ? <DrainQuestion {...props} /> : <ShortQuestion {...props} />;
 }
 
-function Question(props: QuestionProps) {
-  const { action, resource, rows } = props;
-  if (action.label === "Roll back" && rows.length === 1) {
-    return <RollBackQuestion {...props} target={{ resource, ...place(rows[0]) }} />;
-  }
-  if (!action.isDrain) return <ShortQuestion {...props} />;
-  return <DrainQuestion {...props} nodes={rows.map(({ name }) => name)} />;
-}
-
-function ShortQuestion({ action, object, onAnswer, onCancel, resource, rows }: QuestionProps) {
-  const dialog = useRef<HTMLDialogElement>(null);
+function ShortQuestion(props: QuestionProps) {
+  const { action, names, subjects } = props;
   const [value, setValue] = useState("");
-  useEffect(() => dialog.current?.showModal(), []);
   return (
-    <dialog ref={dialog} onCancel={onCancel} aria-label={action.label}>
-      <form
-        onSubmit={(event) => {
-          event.preventDefault();
-          onAnswer(value);
-        }}
-      >
-        {action.question === undefined
-          ? <p>{action.confirm!.replace("{}", () => object)}</p>
-          : (
-            <label>
-              {action.question} of {object}
-              <input
-                autofocus
-                required
-                value={value}
-                onInput={(event) => setValue(event.currentTarget.value)}
-              />
-            </label>
-          )}
-        {action.subresource === "scale" &&
-          rows.slice(0, MAX_NAMED).map((row) => (
-            <AutoscalerNote
-              key={`${row.namespace}/${row.name}`}
-              resource={resource}
-              {...place(row)}
-            />
-          ))}
-        <div class="buttons">
-          <button type="button" onClick={onCancel}>Cancel</button>
-          <button type="submit" class="main">{action.label}</button>
-        </div>
-      </form>
-    </dialog>
+    <Question {...props} value={value}>
+      {action.question === undefined ? <p>{action.confirm!.replace("{}", () => names)}</p> : (
+        <label>
+          {action.question} of {names}
+          <input
+            autofocus
+            required
+            value={value}
+            onInput={(event) => setValue(event.currentTarget.value)}
+          />
+        </label>
+      )}
+      {subjects.slice(0, MAX_NAMED).map((subject) => {
+        const note = action.note?.(subject.object);
+        return (
+          <div key={nameOf(subject)}>
+            {note && <p>{subjects.length > 1 && `${subject.name}: `}{note}</p>}
+            {action.subresource === "scale" && <AutoscalerNote {...subject} />}
+          </div>
+        );
+      })}
+    </Question>
   );
 }

@@ -1,11 +1,12 @@
 /** The confirmation before a drain: lists the pods, and asks separately for each type of loss. */
-import { useEffect, useRef, useState } from "preact/hooks";
+import { useEffect, useState } from "preact/hooks";
 import type { KubeObject } from "../../../../api/meta.ts";
 import { traitsOf } from "../../../../api/placement.ts";
 import { useShell } from "../context.ts";
 import { readPods } from "../drain.ts";
 import { describeProblem } from "../data/live_list.ts";
 import { type DrainedPod, type Loss, lossIds, planDrain } from "../plan_drain.ts";
+import { Question, type QuestionProps } from "./question.tsx";
 import type { Session } from "../data/session.ts";
 
 /** Pods with losses are listed also beyond this number. */
@@ -44,56 +45,34 @@ async function readPreview(session: Session, nodes: readonly string[]): Promise<
   }
 }
 
-export interface DrainQuestionProps {
-  readonly nodes: readonly string[];
-  /** The nodes, as text. */
-  readonly object: string;
-  /** @param accepted `lossIds`, separated by spaces */
-  readonly onAnswer: (accepted: string) => void;
-  readonly onCancel: () => void;
-}
-
-export function DrainQuestion({ nodes, object, onAnswer, onCancel }: DrainQuestionProps) {
+/** Its answer is the accepted `lossIds`, separated by spaces. */
+export function DrainQuestion(props: QuestionProps) {
+  const { names, subjects } = props;
   const { session } = useShell();
-  const dialog = useRef<HTMLDialogElement>(null);
   const [{ pods, problem }, setPreview] = useState<Preview>({ pods: null, problem: null });
   const [accepted, setAccepted] = useState<Partial<Record<Loss, boolean>>>({});
-  useEffect(() => {
-    dialog.current?.showModal();
-    void readPreview(session, nodes).then(setPreview);
-  }, []);
+  useEffect(() => void readPreview(session, subjects.map(({ name }) => name)).then(setPreview), []);
   const countOf = (loss: Loss) => pods?.filter(({ losses }) => losses.includes(loss)).length ?? 0;
   const asked = (["pod", "data"] as const).filter((loss) => countOf(loss) > 0);
   const isAllowed = pods !== null && asked.every((loss) => accepted[loss]);
   return (
-    <dialog ref={dialog} class="drain" onCancel={onCancel} aria-label="Drain">
-      <form
-        onSubmit={(event) => {
-          event.preventDefault();
-          if (isAllowed) onAnswer(pods.flatMap(lossIds).join(" "));
-        }}
-      >
-        {pods === null ? <p>Drain {object}</p> : <Pods pods={pods} object={object} />}
-        {pods === null && problem === null && <p role="status">Reading the pods…</p>}
-        {problem && <p class="problem" role="alert">{problem}</p>}
-        {asked.map((loss) => (
-          <label key={loss}>
-            <input
-              type="checkbox"
-              name={loss}
-              checked={accepted[loss] ?? false}
-              onChange={({ currentTarget: { checked } }) =>
-                setAccepted((last) => ({ ...last, [loss]: checked }))}
-            />
-            {CONSENTS[loss](podCount(countOf(loss)))}
-          </label>
-        ))}
-        <div class="buttons">
-          <button type="button" onClick={onCancel}>Cancel</button>
-          <button type="submit" class="main" disabled={!isAllowed}>Drain</button>
-        </div>
-      </form>
-    </dialog>
+    <Question {...props} isWide value={isAllowed ? pods.flatMap(lossIds).join(" ") : null}>
+      {pods === null ? <p>Drain {names}</p> : <Pods pods={pods} object={names} />}
+      {pods === null && problem === null && <p role="status">Reading the pods…</p>}
+      {problem && <p class="problem" role="alert">{problem}</p>}
+      {asked.map((loss) => (
+        <label key={loss}>
+          <input
+            type="checkbox"
+            name={loss}
+            checked={accepted[loss] ?? false}
+            onChange={({ currentTarget: { checked } }) =>
+              setAccepted((last) => ({ ...last, [loss]: checked }))}
+          />
+          {CONSENTS[loss](podCount(countOf(loss)))}
+        </label>
+      ))}
+    </Question>
   );
 }
 
@@ -129,7 +108,7 @@ function Pods({ object, pods }: { readonly pods: readonly DrainedPod[]; readonly
       <small>
         Free resources, volumes and pod affinity on the other nodes are not checked here:{" "}
         <code>balsa advise nodes</code>{" "}
-        tries a drain in a fork. Uncordon the node to stop the drain.
+        tries a drain in a fork. The drain has no time limit, and needs this tab.
       </small>
     </>
   );

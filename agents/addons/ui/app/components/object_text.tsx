@@ -1,199 +1,177 @@
-/** An editor for an object: the server dry-runs a change first, and the page shows its effect. */
-import { useEffect, useRef, useState } from "preact/hooks";
+/** An editor for an object, with a preview of its effect and a merge with the changes of others. */
+import { useMemo, useState } from "preact/hooks";
+import type { KubeObject } from "../../../../api/meta.ts";
 import { useRules } from "./action_bar.tsx";
 import { useShell } from "../context.ts";
-import type { ApiResource } from "../data/discovery.ts";
-import { withoutManagedFields, withoutStatus } from "../formats.ts";
-import { changedParts, lineDiff, mergeChanges, mergePreferringOwn } from "../line_diff.ts";
+import { useDraft } from "../drafts.ts";
+import { type Edit, submit, textOf, type Verdict } from "../edit.ts";
+import { FieldTable } from "./field_table.tsx";
+import type { Side } from "../fields.ts";
+import { changedParts, lineDiff } from "../line_diff.ts";
 import { describeProblem } from "../data/live_list.ts";
-import { MANAGER, objectPath } from "../data/paths.ts";
+import { objectPath, type Target } from "../data/paths.ts";
 import { allows } from "../data/permissions.ts";
-import { RequestProblem, type Session } from "../data/session.ts";
+import { outdatedOf } from "../data/write.ts";
 import { YamlEditor } from "./yaml_editor.tsx";
+import { useYaml, type Yaml } from "../data/yaml_library.ts";
 
-const YAML = "application/yaml";
-const CONFLICT = 409;
-const MAX_ATTEMPTS = 5;
-const SAME_LINES = "Others have changed the same lines. Keep your lines, or discard your changes.";
-const MERGED =
-  "Others have changed the object. The text has their changes and yours: save it again.";
-
-interface Draft {
-  readonly stored: string;
-  readonly text: string;
+export interface ObjectTextProps extends Target {
+  /** The text follows it unless the user has changed the text. Null = deleted. */
+  readonly object: KubeObject | null;
+  /** Is called with a state that can be newer than `object`. */
+  readonly onRead: (object: KubeObject) => void;
 }
 
-/** Unsaved changes by token and path: they wait for the user's return from other pages. */
-const drafts = new Map<string, Draft>();
-
-export function forgetDrafts(): void {
-  drafts.clear();
-}
-
-const isConflict = (error: unknown) => error instanceof RequestProblem && error.code === CONFLICT;
-
-export interface ObjectTextProps {
-  readonly resource: ApiResource;
-  readonly namespace: string;
-  readonly name: string;
-  /** The text follows it unless the user has changed the text. */
-  readonly version: string;
+export function useEdit({ name, namespace, resource }: Target) {
+  return useDraft<Edit>(objectPath(resource, namespace, name));
 }
 
 export function ObjectText(props: ObjectTextProps) {
-  const { name, namespace, resource } = props;
+  const yaml = useYaml();
+  return yaml === null ? <div class="yaml" /> : <Editor {...props} yaml={yaml} />;
+}
+
+type EditorProps = ObjectTextProps & { readonly yaml: Yaml };
+
+function Editor(props: EditorProps) {
+  const { name, namespace, object, resource } = props;
   const rules = useRules(namespace);
-  const { discard, keepOwn, preview, problem, save, setText, show, stored, text } = useObjectText(
-    props,
-  );
+  const { answer, discard, edit, isBusy, merge, send, setText, text } = useEditor(props);
+  const isStale = answer?.text !== text || (edit && outdatedOf(edit.base, object) !== null);
   return (
     <>
-      {problem && <p class="problem" role="alert">{problem}</p>}
-      {preview && <Changes {...preview} />}
-      {preview?.conflicting && (
-        <p>
-          <button type="button" onClick={keepOwn}>Keep my lines</button>
-        </p>
-      )}
-      {stored !== null && (
-        <form
-          class="editor"
-          onSubmit={(event) => {
-            event.preventDefault();
-            void save();
-          }}
-        >
-          <YamlEditor
-            label={`${resource.kind} ${name} as YAML`}
-            resource={resource}
-            readOnly={!allows(rules, { verb: "update", resource, name })}
-            text={text}
-            setText={setText}
-          />
-          {text !== stored && (
-            <div class="buttons">
-              <button type="button" onClick={discard}>Discard changes</button>
-              <button type="button" onClick={show}>Preview</button>
-              <button type="submit" class="main">Save</button>
-            </div>
-          )}
-        </form>
-      )}
+      {answer?.kind === "problem" && <p class="problem" role="alert">{answer.message}</p>}
+      {answer?.kind === "outdated" && answer.text === text && <Merge {...{ answer, merge }} />}
+      {answer?.kind === "preview" &&
+        (isStale ? <p role="status">The preview is out of date.</p> : <Preview {...answer} />)}
+      <form
+        class="editor"
+        onSubmit={(event) => {
+          event.preventDefault();
+          void send(false);
+        }}
+      >
+        <YamlEditor
+          label={`${resource.kind} ${name} as YAML`}
+          resource={resource}
+          readOnly={!allows(rules, { verb: "patch", resource, name })}
+          text={text}
+          setText={setText}
+        />
+        {edit && (
+          <div class="buttons">
+            <button type="button" disabled={isBusy} onClick={discard}>Discard changes</button>
+            <button type="button" disabled={isBusy} onClick={() => send(true)}>Preview</button>
+            <button type="submit" disabled={isBusy} class="main">Save</button>
+          </div>
+        )}
+      </form>
     </>
   );
 }
 
-/** The edited text, and the server's dry-run result. */
-function useObjectText({ resource, namespace, name, version }: ObjectTextProps) {
+/** The response to a text. */
+type Answer = (Verdict | { readonly kind: "problem"; readonly message: string }) & {
+  readonly text: string;
+};
+
+function useEditor({ object, onRead, yaml, ...place }: EditorProps) {
   const { announce, session } = useShell();
-  const path = objectPath(resource, namespace, name);
-  const { isChanged, setStored, setText, stored, text } = useDraft(`${session.token} ${path}`);
-  const [problem, setProblem] = useState<string | null>(null);
-  const [preview, setPreview] = useState<Preview | null>(null);
-  const read = () => readText(session, path);
-  const load = async () => {
-    const own = await read();
-    setStored(own);
-    setText(own);
-    setPreview(null);
-    setProblem(null);
+  const draft = useEdit(place);
+  const [answer, setAnswer] = useState<Answer | null>(null);
+  const [isBusy, setBusy] = useState(false);
+  const edit = draft.get();
+  const base = edit?.base ?? object;
+  const stored = useMemo(() => base === null ? "" : textOf(yaml, base), [base]);
+  const setText = (text: string) => {
+    const isUnsaved = base !== null && text !== stored;
+    draft.set(isUnsaved ? { ...draft.get(), base, text, isUnsaved } : undefined);
   };
-  const attempt = (action: () => Promise<void>) => async () => {
-    try {
-      await action();
-    } catch (error) {
-      setProblem(describeProblem(error));
-      if (!isConflict(error)) return;
-      const latest = await read();
-      const title = "Changes of others since you opened the object";
-      const merged = mergeChanges(stored!, text, latest);
-      const conflicting = merged === null ? latest : undefined;
-      setPreview({ title, from: withoutStatus(stored!), to: withoutStatus(latest), conflicting });
-      if (merged === null) return setProblem(SAME_LINES);
-      setStored(latest);
-      setText(merged);
-      setProblem(MERGED);
+  /** Continues from a newer state, with a text that has the user's changes to it. */
+  const rebase = (latest: KubeObject, text: string, acceptedVersion?: string) => {
+    const isUnsaved = text !== textOf(yaml, latest);
+    draft.set(isUnsaved ? { base: latest, text, isUnsaved, acceptedVersion } : undefined);
+    setAnswer(null);
+    onRead(latest);
+  };
+  const send = async (isPreview: boolean) => {
+    const sent = draft.get()!;
+    setBusy(true);
+    const result = await submit({ session, place, yaml }, sent, isPreview)
+      .catch((error) => ({ kind: "problem", message: describeProblem(error) } as const));
+    setBusy(false);
+    setAnswer({ ...result, text: sent.text });
+    // The user may have typed on meanwhile.
+    const current = draft.get();
+    if (result.kind === "preview" && current) {
+      draft.set({ ...current, acceptedVersion: result.version });
+    } else if (result.kind === "saved") {
+      announce(
+        result.isChanged ? `Saved ${place.name}` : `The text changes nothing in ${place.name}`,
+      );
+      const later = current?.text ?? stored;
+      const text = later === sent.text ? textOf(yaml, result.object) : later;
+      rebase(result.object, text, result.version);
     }
   };
-  const follow = async () => {
-    const own = await read();
-    if (isChanged.current) return;
-    setStored(own);
-    setText(own);
-    setProblem(null);
+  const discard = () => {
+    draft.set(undefined);
+    setAnswer(null);
   };
-  useEffect(() => void attempt(follow)(), [path, version]);
-  const show = attempt(async () => {
-    const texts = await replace(session, `${path}?${MANAGER}&dryRun=All`, {
-      stored: stored!,
-      text,
-    });
-    setPreview({ title: "What the server would change", ...texts });
-    setProblem(null);
-  });
-  const save = attempt(async () => {
-    await replace(session, `${path}?${MANAGER}`, { stored: stored!, text });
-    announce(`Saved ${name}`);
-    await load();
-  });
-  const keepOwn = () => {
-    const latest = preview!.conflicting!;
-    const merged = mergePreferringOwn(stored!, text, latest);
-    setStored(latest);
-    setText(merged);
-    setPreview({ title: "What saving would change", from: latest, to: merged });
-    setProblem(null);
-  };
-  return { discard: attempt(load), keepOwn, preview, problem, save, setText, show, stored, text };
+  const merge = ({ latest, merge }: Outdated, winner: Side) => rebase(latest, merge(winner));
+  return { answer, discard, edit, isBusy, merge, send, setText, text: edit?.text ?? stored };
 }
 
-function useDraft(key: string) {
-  const [stored, setStored] = useState(drafts.get(key)?.stored ?? null);
-  const [text, setText] = useState(drafts.get(key)?.text ?? "");
-  const isChanged = useRef(false);
-  isChanged.current = stored !== null && text !== stored;
-  if (isChanged.current) drafts.set(key, { stored: stored!, text });
-  else drafts.delete(key);
-  return { isChanged, setStored, setText, stored, text };
+type Outdated = Extract<Verdict, { kind: "outdated" }>;
+
+interface MergeProps {
+  readonly answer: Outdated;
+  readonly merge: (answer: Outdated, winner: Side) => void;
 }
 
-async function readText(session: Session, path: string): Promise<string> {
-  return withoutManagedFields(await session.text(path, { accept: YAML }));
+function Merge({ answer, merge }: MergeProps) {
+  const { conflicts, message, theirs } = answer;
+  const choices: readonly (readonly [label: string, winner: Side])[] = conflicts.length === 0
+    ? [["Merge", "own"]]
+    : [["Merge with my values", "own"], ["Merge with their values", "theirs"]];
+  return (
+    <section class="merge">
+      <p class="problem" role="alert">{message.replace(/ \(.*/s, "")}. Your text is not saved.</p>
+      <h3>Changes of others</h3>
+      <FieldTable label="Changes of others" sides={["Before", "Now"]} rows={theirs} />
+      {conflicts.length > 0 && (
+        <>
+          <h3>Changed by both</h3>
+          <FieldTable label="Changed by both" sides={["Yours", "Theirs"]} rows={conflicts} />
+        </>
+      )}
+      <div class="bar">
+        {choices.map(([label, winner]) => (
+          <button
+            key={label}
+            type="button"
+            onClick={() => merge(answer, winner)}
+          >
+            {label}
+          </button>
+        ))}
+        <small>Rewrites the text with the changes of both, without comments. Then save it.</small>
+      </div>
+    </section>
+  );
 }
 
-/**
- * Sends the text again if only the object's status has changed meanwhile.
- * @returns the object before and after
- */
-async function replace(session: Session, url: string, { stored, text }: Draft) {
-  let [from, body] = [stored, text];
-  for (let attempt = 1;; attempt++) {
-    try {
-      const to = await session.text(url, { method: "PUT", body, accept: YAML, contentType: YAML });
-      return { from, to: withoutManagedFields(to) };
-    } catch (error) {
-      if (!isConflict(error) || attempt === MAX_ATTEMPTS) throw error;
-      from = await readText(session, url.split("?")[0]);
-      const merged = mergeChanges(stored, text, from);
-      if (merged === null || withoutStatus(from) !== withoutStatus(stored)) throw error;
-      body = merged;
-    }
-  }
-}
-
-interface Preview {
-  readonly title: string;
-  readonly from: string;
-  readonly to: string;
-  /** The latest text, if others have changed the same lines as the user. */
-  readonly conflicting?: string;
-}
-
-function Changes({ from, title, to }: Preview) {
-  const parts = changedParts(lineDiff(from, to));
+function Preview({ from, isWarning, to }: Extract<Verdict, { kind: "preview" }>) {
+  const parts = useMemo(() => changedParts(lineDiff(from, to)), [from, to]);
   return (
     <section>
-      <h2>{title}</h2>
+      {isWarning && (
+        <p class="problem" role="alert">
+          The text is from another version of the object, so it may undo changes of others. It is
+          not saved: check this preview, then save it.
+        </p>
+      )}
+      <h2>What the server would change</h2>
       {parts.length === 0 ? <p>Nothing.</p> : (
         <pre class="diff" tabIndex={0}>
           {parts.map((line, at) =>

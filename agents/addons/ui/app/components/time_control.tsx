@@ -5,6 +5,7 @@ import { type Mark, readMarks } from "../history_marks.ts";
 import {
   isRetained,
   LEASES,
+  nextTimeOf,
   type Range,
   retained,
   revisionAt,
@@ -70,11 +71,26 @@ export function TimeControl({ route }: { readonly route: Route }) {
       {range && atMillis !== null && <TimeChoice {...{ go, range }} millis={atMillis} />}
       <output>
         {recording && `${recording.file}, `}revision {at}
+        {atMillis !== null && ", "}
         {atMillis !== null &&
-          `, ${recording || route.query.time ? "" : "about "}${timeText(atMillis)}`}
+          (recording || route.query.time
+            ? timeText(atMillis)
+            : <TimeSpan key={`${at} ${atMillis}`} {...{ range }} millis={atMillis} />)}
       </output>
       {!recording && <button type="button" onClick={() => show("")}>Now</button>}
     </div>
+  );
+}
+
+/** Revisions have no time of their own, only that of the renewals before and after them. */
+function TimeSpan({ millis, range }: { readonly millis: number; readonly range: Range | null }) {
+  const { at, session } = useShell();
+  const [end, setEnd] = useState<number | null>(null);
+  useEffect(() => {
+    if (range !== null) nextTimeOf(session, range, Number(at), millis).then(setEnd, () => {});
+  }, [range]);
+  return (
+    <>{timeText(millis)} {end === null ? "or later" : `to ${new Date(end).toLocaleTimeString()}`}</>
   );
 }
 

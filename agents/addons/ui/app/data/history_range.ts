@@ -68,3 +68,19 @@ export function revisionAt(session: Reader, range: Range, millis: number): Promi
     return time !== null && time >= millis;
   });
 }
+
+/**
+ * The first renewal of a lease after a revision, which was therefore written before that time.
+ * @param millis the revision's own `timeOf`
+ * @returns null if the range has none
+ */
+export async function nextTimeOf(session: Reader, { newest }: Range, at: number, millis: number) {
+  const isLater = async (revision: number) => (await timeOf(session, `${revision}`) ?? 0) > millis;
+  // Distant revisions cost the server more, so the search begins nearby.
+  for (let [before, step] = [at, 4]; before < newest; before += step, step *= 4) {
+    const last = Math.min(before + step, newest);
+    if (!await isLater(last)) continue;
+    return await timeOf(session, `${await firstRevision(before, last, isLater)}`);
+  }
+  return null;
+}

@@ -6,6 +6,7 @@ import type { KubeObject } from "../../../../api/meta.ts";
 import { traitsOf } from "../../../../api/placement.ts";
 import { workloadNameOf } from "../../../../api/workload_problems.ts";
 import { type ApiResource, idOf } from "./discovery.ts";
+import { type ExactTimes, exactTimesOf, withoutAgo } from "../exact_times.ts";
 import { timeOfAge } from "../formats.ts";
 import { lastChange, type ManagedFields } from "../last_change.ts";
 import { TABLE } from "./media_types.ts";
@@ -44,6 +45,7 @@ interface Metadata {
   readonly name: string;
   readonly namespace?: string;
   readonly creationTimestamp?: string;
+  readonly deletionTimestamp?: string;
   readonly resourceVersion: string;
   readonly labels?: Readonly<Record<string, string>>;
   readonly managedFields?: readonly ManagedFields[];
@@ -116,12 +118,14 @@ export class LiveList {
   #own: readonly Column[] = [];
   /** Indexes of the columns with ages. */
   #times: readonly number[] = [];
+  readonly #exactTimes: ExactTimes | undefined;
   readonly #added = new Map<string, AddedColumns>();
   #failures = 0;
 
   constructor(session: Session, source: ListSource) {
     this.#session = session;
     this.#source = source;
+    this.#exactTimes = exactTimesOf(source.resource);
   }
 
   /**
@@ -250,10 +254,14 @@ export class LiveList {
     return `${listPath(resource, namespace)}?${search}`;
   }
 
+  #included(isSized: boolean): string {
+    return isSized || this.#exactTimes ? "Object" : "";
+  }
+
   async #load(signal: AbortSignal): Promise<void> {
     let isSized = this.#source.isSized === true;
     const read = (page: Readonly<Record<string, string | number>>): Promise<Table> =>
-      this.#session.json(this.#path({ ...page, includeObject: isSized ? "Object" : "" }), {
+      this.#session.json(this.#path({ ...page, includeObject: this.#included(isSized) }), {
         accept: TABLE,
         signal,
       });
@@ -281,7 +289,7 @@ export class LiveList {
       watch: "true",
       allowWatchBookmarks: "true",
       resourceVersion: this.#version,
-      includeObject: this.isSized ? "Object" : "",
+      includeObject: this.#included(this.isSized),
     });
     const response = await this.#session.request(path, { accept: TABLE, signal });
     if (this.problem !== null) this.#report(null);
@@ -323,7 +331,11 @@ export class LiveList {
   #rowOf({ cells, object }: TableRow): Row {
     const { metadata } = object;
     const nowMillis = this.#source.serverMillis ?? Date.now();
-    for (const at of this.#times) cells[at] = timeOfAge(cells[at], nowMillis);
+    for (const at of this.#times) {
+      const exact = this.#exactTimes?.[this.#own[at].name]?.(object);
+      cells[at] = exact ? new Date(exact) : timeOfAge(cells[at], nowMillis);
+    }
+    if (this.#source.at !== "") cells.forEach((cell, at) => cells[at] = withoutAgo(cell));
     const { derived, isSized, withChanges, withWorkloads } = this.#source;
     const owner = withWorkloads && workloadNameOf(metadata as KubeObject["metadata"]);
     const row = {
@@ -342,6 +354,7 @@ export class LiveList {
     if (this.#source.resource.kind === "Node" && object.spec !== undefined) {
       Object.assign(row, { traits: traitsOf(object as KubeObject) });
     }
+    if (metadata.deletionTimestamp) Object.assign(row, { isTerminating: true });
     if (derived !== undefined) cells.push(...derived.cellsOf(row));
     return this.#extended(row);
   }

@@ -5,19 +5,20 @@
  */
 import type { ApiResource } from "./discovery.ts";
 
-type Located = Pick<ApiResource, "group" | "version" | "plural" | "isNamespaced">;
+export type Located = Pick<ApiResource, "group" | "version" | "plural" | "isNamespaced">;
 
-/** The object of an action. */
-export interface Target {
-  readonly resource: ApiResource;
+export interface Place {
+  readonly resource: Located;
   readonly namespace: string;
   readonly name: string;
 }
 
-export const PODS: Located = { group: "", version: "v1", plural: "pods", isNamespaced: true };
+/** The object of an action. */
+export interface Target extends Place {
+  readonly resource: ApiResource;
+}
 
-/** The parameters of each write. By default, the server drops unknown and duplicate fields. */
-export const MANAGER = "fieldManager=balsa-ui&fieldValidation=Strict";
+export const PODS: Located = { group: "", version: "v1", plural: "pods", isNamespaced: true };
 
 /** Kubernetes allows neither `/` nor `%` in any name, and a proxy could decode them. */
 export function isName(text: string): boolean {

@@ -1,10 +1,10 @@
 /** Tests that a request for one object can't reach anything else. */
 import assert from "node:assert/strict";
 import fc from "fast-check";
-import { ACTIONS } from "../actions.ts";
 import { withoutIndent } from "./media_types.ts";
 import { listPath, objectPath, PODS } from "./paths.ts";
 import type { Session } from "./session.ts";
+import { see, write } from "./write.ts";
 
 const ROLES = { group: "example.com", version: "v2", plural: "roles", isNamespaced: false };
 
@@ -39,15 +39,14 @@ Deno.test("the path of an object reaches the server with its namespace and name,
 
 Deno.test("no action sends a request for an empty name, a dot or two dots", async () => {
   const send = (path: string) => assert.fail(`sent ${path}`);
-  const session = { request: send, json: send } as unknown as Session;
-  const resource = { ...PODS, kind: "Pod", verbs: [], shortNames: [], subresources: [] };
-  for (const { run } of ACTIONS) {
-    for (const bad of ["", ".", ".."]) {
-      for (const [namespace, name] of [["a", bad], [bad, "a"]]) {
-        await assert.rejects(
-          async () => await run(session, { resource, namespace, name }, "1", () => {}),
-          /is not a valid name|needs a namespace/,
-        );
+  const session = { text: send } as unknown as Session;
+  for (const bad of ["", ".", ".."]) {
+    for (const [namespace, name] of [["a", bad], [bad, "a"]]) {
+      const seen = { resource: PODS, namespace, name, object: { metadata: { name } } };
+      for (
+        const call of [() => see(session, seen), () => write(session, seen, { kind: "delete" })]
+      ) {
+        await assert.rejects(call, /is not a valid name|needs a namespace/);
       }
     }
   }

@@ -2,7 +2,6 @@
  * Requests to the API server with the user's credentials: a bearer token, or the browser's client
  * certificate. The token is sent only to that server, and is discarded when the browser closes.
  */
-import { yamlMessage } from "../formats.ts";
 import { withoutIndent } from "./media_types.ts";
 
 const TOKEN_KEY = "balsa-token";
@@ -80,17 +79,19 @@ export class Session {
     if (token !== null) this.#tabs.postMessage({ left: token });
     this.#leave();
     if (token === null) return "The browser's client certificate signs in again at the next visit.";
-    if (!token.startsWith(SESSION_PREFIX)) {
-      return "This browser no longer has your token. The token stays valid until it expires.";
-    }
+    const isSession = token.startsWith(SESSION_PREFIX);
+    const staysValid =
+      "This browser no longer has your token. The token stays valid until it expires.";
+    // Also another token can have begun sessions of forks.
     const headers = { authorization: `Bearer ${token}` };
     try {
       // With `keepalive`, the request is completed although the user closes the tab.
       const options = { method: "DELETE", headers, keepalive: true, redirect: "error" } as const;
       const response = await fetch("/ui/sign-in", options);
-      if (response.ok || response.status === 401) return null;
+      if (response.ok || response.status === 401) return isSession ? null : staysValid;
       throw await problemOf(response);
     } catch (error) {
+      if (!isSession) return staysValid;
       return "This browser no longer has your token, but the token can stay valid for up to 12 " +
         `hours: ${(error as Error).message}`;
     }
@@ -166,9 +167,8 @@ async function problemOf(response: Response): Promise<RequestProblem> {
     const { details, message, reason } = JSON.parse(text);
     if (message) return new RequestProblem(response.status, reason ?? "", message, details?.causes);
   } catch {
-    // A Status as YAML, or the text of a proxy between browser and server.
+    // The text of a proxy between browser and server.
   }
-  const message = yamlMessage(text) ?? text;
   const unknown = `the server responded ${response.status}`;
-  return new RequestProblem(response.status, "", message || unknown);
+  return new RequestProblem(response.status, "", text || unknown);
 }

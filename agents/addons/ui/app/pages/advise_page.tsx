@@ -2,8 +2,9 @@
  * The questions of `balsa advise`: `advise/nodes`, `advise/resilience`,
  * `advise/start/KIND/NAMESPACE/NAME` and `advise/apply`.
  */
-import { useEffect, useState } from "preact/hooks";
+import { useEffect } from "preact/hooks";
 import { useShell } from "../context.ts";
+import { useTypedText } from "../drafts.ts";
 import { FileChoice } from "../components/file_choice.tsx";
 import { NoForks } from "./fork_page.tsx";
 import { ReportView, useReport } from "../components/report_view.tsx";
@@ -83,13 +84,14 @@ function Reserve() {
 /** The text is a change, or an optional table of prices. */
 function FromText({ isChange }: { readonly isChange: boolean }) {
   const { namespace } = useShell();
-  const [text, setText] = useState("");
+  const { markUsed, replace, text, type } = useTypedText(isChange ? "change" : "prices");
   const advice = useReport();
   return (
     <>
       <form
         onSubmit={(event) => {
           event.preventDefault();
+          markUsed();
           const given = text.trim() === "" ? undefined : text;
           void (isChange
             ? advice.read("advise/apply", { manifests: text, namespace: namespace || undefined })
@@ -106,11 +108,11 @@ function FromText({ isChange }: { readonly isChange: boolean }) {
             rows={isChange ? 12 : 3}
             spellcheck={false}
             value={text}
-            onInput={({ currentTarget }) => setText(currentTarget.value)}
+            onInput={({ currentTarget }) => type(currentTarget.value)}
           />
         </label>
         <div class="buttons">
-          <FileChoice setText={setText} />
+          <FileChoice setText={replace} />
           <button type="submit" class="main" disabled={advice.isBusy}>Simulate</button>
         </div>
       </form>

@@ -1,50 +1,77 @@
-/** Creates objects from a file or from a form, with server-side apply as `kubectl apply` does. */
+/** Creates objects from a file or from a form. */
 import { useState } from "preact/hooks";
-import type { Manifest } from "../../scheduling/questions.ts";
-import { type Shell, useShell } from "../context.ts";
-import { type ApiResource, idOf } from "../data/discovery.ts";
+import { useShell } from "../context.ts";
+import { create, type Outcome } from "../create.ts";
+import { idOf } from "../data/discovery.ts";
+import { useTypedText } from "../drafts.ts";
+import { FieldTable } from "../components/field_table.tsx";
 import { FileChoice } from "../components/file_choice.tsx";
 import { describeProblem } from "../data/live_list.ts";
-import { MANAGER, objectPath } from "../data/paths.ts";
 import { linkTo } from "../route.ts";
 import { askScheduler } from "../data/scheduler_client.ts";
 import { YamlEditor } from "../components/yaml_editor.tsx";
 
-const CREATED = 201;
-
 interface Result {
   readonly name: string;
-  readonly link: string | null;
-  /** The result; without a link, the problem. */
-  readonly outcome: string;
+  readonly outcome: Outcome;
 }
 
-export function CreatePage() {
-  const { namespace, resources, session } = useShell();
-  const [text, setText] = useState("");
-  const [results, setResults] = useState<readonly Result[]>([]);
+const isSettled = ({ outcome: { kind } }: Result) => kind !== "problem" && kind !== "exists";
+
+/** The results of the last text that was applied. */
+function useResults({ markUsed, text }: ReturnType<typeof useTypedText>) {
+  const shell = useShell();
+  const [applied, setApplied] = useState({ text, results: [] as readonly Result[] });
   const [problem, setProblem] = useState<string | null>(null);
-  const applyAll = async () => {
-    setResults([]);
+  const [isBusy, setBusy] = useState(false);
+  const show = (results: readonly Result[]) => setApplied({ text, results });
+  const run = async (work: () => Promise<readonly Result[]>) => {
+    setProblem(null);
+    setBusy(true);
     try {
-      const manifests = await askScheduler(session, "manifests", { text });
-      setProblem(manifests.length === 0 ? "The text contains no object." : null);
-      for (const manifest of manifests) {
-        const result = await apply({ manifest, namespace, resources, session });
-        setResults((earlier) => [...earlier, result]);
-      }
+      const results = await work();
+      show(results);
+      if (results.every(isSettled)) markUsed();
     } catch (error) {
       setProblem(describeProblem(error));
     }
+    setBusy(false);
   };
+  const applyAll = () =>
+    run(async () => {
+      const [results, defined] = [[] as Result[], new Set<string>()];
+      show([]);
+      for (const manifest of await askScheduler(shell.session, "manifests", { text })) {
+        const { json, kind, name } = manifest;
+        const outcome = await create(shell, manifest, defined.has(kind));
+        if (kind === "CustomResourceDefinition" && outcome.kind !== "problem") {
+          defined.add(JSON.parse(json).spec.names.kind);
+        }
+        results.push({ name: `${kind} ${name}`, outcome });
+        show([...results]);
+      }
+      if (results.length === 0) throw new Error("The text contains no object");
+      return results;
+    });
+  const { results } = applied;
+  const update = (at: number, write: () => Promise<Outcome>) =>
+    run(async () => results.with(at, { ...results[at], outcome: await write() }));
+  return { applyAll, isBusy, isStale: applied.text !== text, problem, results, update };
+}
+
+export function CreatePage() {
+  const { resources } = useShell();
+  const typed = useTypedText("create");
+  const { replace, text, type } = typed;
+  const { applyAll, isBusy, isStale, problem, results, update } = useResults(typed);
   const kind = /^kind: *["']?(\w+)/m.exec(text)?.[1];
   return (
     <section>
       <header class="bar">
         <h1>Create objects</h1>
-        <FileChoice setText={setText} />
+        <FileChoice setText={replace} />
       </header>
-      <DeploymentForm setText={setText} />
+      <DeploymentForm setText={replace} />
       <form
         onSubmit={(event) => {
           event.preventDefault();
@@ -55,19 +82,20 @@ export function CreatePage() {
           label="Objects as YAML or JSON"
           resource={resources.find((one) => one.kind === kind)}
           text={text}
-          setText={setText}
+          setText={type}
         />
         <div class="buttons">
-          <button type="submit" class="main" disabled={text.trim() === ""}>Apply</button>
+          <button type="submit" class="main" disabled={isBusy || text.trim() === ""}>Apply</button>
         </div>
       </form>
       {problem && <p class="problem" role="alert">{problem}</p>}
-      <ul>
-        {results.map(({ link, name, outcome }) => (
-          <li key={name}>
-            {link === null
-              ? <span class="problem">{name}: {outcome}</span>
-              : <a href={link}>{name} {outcome}</a>}
+      <ul class="results">
+        {results.map((result, at) => (
+          <li key={at}>
+            <ResultView
+              {...{ ...result, isBusy, isStale }}
+              onUpdate={(write) => update(at, write)}
+            />
           </li>
         ))}
       </ul>
@@ -75,40 +103,40 @@ export function CreatePage() {
   );
 }
 
-interface Application extends Pick<Shell, "namespace" | "resources" | "session"> {
-  readonly manifest: Manifest;
+interface ResultProps extends Result {
+  readonly isBusy: boolean;
+  /** True if the text has changed since. */
+  readonly isStale: boolean;
+  readonly onUpdate: (write: () => Promise<Outcome>) => void;
 }
 
-async function apply(
-  { manifest, namespace, resources, session }: Application,
-): Promise<Result> {
-  const name = `${manifest.kind} ${manifest.name}`;
-  try {
-    const resource = resourceOf(resources, manifest);
-    const place = resource.isNamespaced ? manifest.namespace || namespace || "default" : "";
-    const { status } = await session.request(
-      `${objectPath(resource, place, manifest.name)}?${MANAGER}`,
-      { method: "PATCH", body: manifest.json, contentType: "application/apply-patch+yaml" },
-    );
-    const link = linkTo("object", [idOf(resource), place, manifest.name]);
-    return {
-      name,
-      link,
-      outcome: status === CREATED ? "created" : "already existed and was updated",
-    };
-  } catch (error) {
-    return { name, link: null, outcome: describeProblem(error) };
-  }
-}
-
-function resourceOf(
-  resources: readonly ApiResource[],
-  { apiVersion, kind }: Manifest,
-): ApiResource {
-  const group = apiVersion.includes("/") ? apiVersion.split("/")[0] : "";
-  const found = resources.find((one) => one.group === group && one.kind === kind);
-  if (found === undefined) throw new Error(`this server has no ${kind} of ${apiVersion}`);
-  return { ...found, version: apiVersion.split("/").at(-1)! };
+function ResultView({ isBusy, isStale, name, onUpdate, outcome }: ResultProps) {
+  if (outcome.kind === "problem") return <span class="problem">{name}: {outcome.message}</span>;
+  const { resource, ...place } = outcome.target;
+  const link = linkTo("object", [idOf(resource), place.namespace, place.name]);
+  if (outcome.kind !== "exists") return <a href={link}>{name} {outcome.kind}</a>;
+  return (
+    <>
+      <p class="waiting" role="alert">
+        <a href={link}>{name}</a> already exists, and was not changed.
+        {outcome.isRepeated && " Others have changed it since the last preview."}
+        {isStale && " Apply the new text to see its changes."}
+      </p>
+      {!isStale && (
+        <>
+          <FieldTable
+            label={`Changes of ${name}`}
+            sides={["Now", "Afterwards"]}
+            rows={outcome.changes}
+            isMasked={idOf(resource) === "secrets"}
+          />
+          <button type="button" disabled={isBusy} onClick={() => onUpdate(outcome.update)}>
+            Update {name}
+          </button>
+        </>
+      )}
+    </>
+  );
 }
 
 /** The fields that every application needs; the text has room for the rest. */

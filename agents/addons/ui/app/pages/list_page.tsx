@@ -157,11 +157,11 @@ function List({ resource, route }: { readonly resource: ApiResource; readonly ro
   );
 }
 
-function chosenOf({ cells, name, namespace }: Row, { columns }: LiveList): Chosen {
+function chosenOf({ cells, name, namespace, uid }: Row, { columns }: LiveList): Chosen {
   const isPaused = columns.some(({ name }, at) =>
     (name === "Suspend" ? /^true$/i : /SchedulingDisabled/).test(`${cells[at]}`)
   );
-  return { name, namespace, isPaused };
+  return { name, namespace, uid, isPaused };
 }
 
 /** The cursor stays on its object while others are added and removed. */
@@ -375,6 +375,10 @@ function cellText(row: Row, { at }: Pick<Shown, "at">, nowMillis: number): strin
   if (at === BY_NAMESPACE) return row.namespace;
   if (at === BY_AGE) return formatAge(row.created, nowMillis);
   const cell = row.cells[at] ?? "";
+  // The columns of most kinds don't show it.
+  if (row.isTerminating && cell === row.name && !row.cells.includes("Terminating")) {
+    return `${withVisibleMarks(row.name)} (terminating)`;
+  }
   return cell instanceof Date
     ? formatAge(cell.getTime(), nowMillis)
     : withVisibleMarks(String(cell));

@@ -6,21 +6,23 @@ import { ActionBar } from "../components/action_bar.tsx";
 import { useBackKey, useLiveList, useNow, usePaced, useShell } from "../context.ts";
 import { type ApiResource, findResource, idOf } from "../data/discovery.ts";
 import { formatAge, toneOf } from "../formats.ts";
-import { exactly } from "../data/live_list.ts";
+import { delayOfDeletion } from "../delays.ts";
+import { textOf } from "../edit.ts";
+import { describeProblem, exactly } from "../data/live_list.ts";
 import { ObjectData } from "../components/object_data.tsx";
-import { ObjectText, type ObjectTextProps } from "../components/object_text.tsx";
+import { ObjectText, useEdit } from "../components/object_text.tsx";
 import { OwnPods, OwnProblems } from "../components/own_pods.tsx";
 import { OwnerGraph } from "../components/owner_graph.tsx";
 import { Part } from "../components/part.tsx";
-import { isName, listPath, objectPath } from "../data/paths.ts";
+import { isName, listPath, type Target } from "../data/paths.ts";
 import { linkTo, type Route } from "../route.ts";
-import { askScheduler } from "../data/scheduler_client.ts";
 import { Facts, Summary } from "../components/summary.tsx";
 import { UnknownResource } from "../components/unknown_resource.tsx";
 import { UsageCharts } from "../usage/charts.tsx";
 import { sizeOf } from "../usage_cells.ts";
-
-type Place = Omit<ObjectTextProps, "version">;
+import { pause, retryMillis } from "../data/while_visible.ts";
+import { exactJson, itemOf, readObject } from "../data/write.ts";
+import { useYaml } from "../data/yaml_library.ts";
 
 export function ObjectPage({ route }: { readonly route: Route }) {
   const { at, resources } = useShell();
@@ -48,11 +50,11 @@ export function ObjectPage({ route }: { readonly route: Route }) {
 
 /** Offers actions only for an object that was read. */
 function Heading(
-  { name, namespace, object, resource }: Place & { readonly object?: KubeObject | null },
+  { name, namespace, object, resource }: Target & { readonly object?: KubeObject | null },
 ) {
   const { at } = useShell();
   const isPaused = (object?.spec?.unschedulable ?? object?.spec?.suspend) === true;
-  const rows = object ? [{ namespace, name, isPaused }] : [];
+  const rows = object ? [{ namespace, name, uid: object.metadata.uid, isPaused }] : [];
   return (
     <header class="bar">
       <h1>
@@ -65,21 +67,71 @@ function Heading(
   );
 }
 
-/** Follows the object. */
-function Current({ resource, namespace, name }: Place) {
+interface Followed {
+  /** Null = there is none; absent until it is known. */
+  readonly object?: KubeObject | null;
+  readonly hasExisted?: boolean;
+  /** Why the last read has failed. */
+  readonly problem?: string;
+}
+
+function useFollowed(target: Target) {
+  const { name, namespace, resource } = target;
+  const { session } = useShell();
   const list = useLiveList(resource, namespace, { fieldSelector: `metadata.name=${name}` });
   const [row] = list?.view.shown ?? [];
+  const [followed, setFollowed] = useState<Followed>({});
+  const onRead = (object: KubeObject | null) =>
+    setFollowed((last) => ({ object, hasExisted: last.hasExisted || object !== null }));
   // Reads the object again when a lost connection is back, too.
-  const version = usePaced(`${row?.version} ${list?.problem === null}`);
-  const { session } = useShell();
-  const [object, setObject] = useState<KubeObject | null>(null);
+  const version = usePaced(`${row?.version} ${list?.isComplete} ${list?.problem === null}`);
   useEffect(() => {
-    session.json(objectPath(resource, namespace, name)).then(setObject, () => {});
+    const run = new AbortController();
+    const read = async () => {
+      for (let failures = 0; !run.signal.aborted; failures++) {
+        try {
+          const object = await readObject(session, target);
+          return run.signal.aborted || onRead(object);
+        } catch (error) {
+          if (run.signal.aborted) return;
+          setFollowed((last) => ({ ...last, problem: describeProblem(error) }));
+          await pause(retryMillis(failures), run.signal);
+        }
+      }
+    };
+    void read();
+    return () => run.abort();
   }, [version]);
+  return { ...followed, problem: followed.problem ?? list?.problem ?? undefined, onRead };
+}
+
+/** Says so if the page does not show a living object as it is now. */
+function State({ hasExisted, object, problem, subject }: Followed & { readonly subject: string }) {
+  return (
+    <div role="status">
+      {problem && <p class="problem">{object && "This page may be out of date. "}{problem}</p>}
+      {object === null && (
+        <p class="problem">{subject} {hasExisted ? "was deleted" : "does not exist"}.</p>
+      )}
+      {object?.metadata.deletionTimestamp && (
+        <p class="problem">
+          <b>{subject} is terminating.</b> {delayOfDeletion(object)}
+        </p>
+      )}
+    </div>
+  );
+}
+
+function Current(target: Target) {
+  const { name, namespace, resource } = target;
+  const { onRead, ...followed } = useFollowed(target);
+  const { object } = followed;
+  const isEdited = useEdit(target).get() !== undefined;
   const node = { nodes: name, pods: object?.spec?.nodeName }[idOf(resource)];
   return (
     <>
       <Heading {...{ resource, namespace, name, object }} />
+      <State {...followed} subject={`${resource.kind} ${name}`} />
       {object && (
         <Details {...{ object, resource }}>
           {node && (
@@ -93,51 +145,59 @@ function Current({ resource, namespace, name }: Place) {
       <Part name="The events">
         <Events kind={resource.kind} {...{ namespace, name }} />
       </Part>
-      <Yaml resource={resource}>
-        <ObjectText {...{ resource, namespace, name, version }} />
-      </Yaml>
+      {(object || isEdited) && (
+        <Yaml resource={resource}>
+          <ObjectText {...target} object={object ?? null} onRead={onRead} />
+        </Yaml>
+      )}
     </>
   );
 }
 
 /** Only lists can be read at a revision. */
-function Earlier({ resource, namespace, name }: Place) {
+function Earlier({ resource, namespace, name }: Target) {
   const { at, session } = useShell();
-  const [found, setFound] = useState<{ object?: KubeObject; text: string } | null>(null);
+  const [found, setFound] = useState<{ at: string; object?: KubeObject; problem?: string }>();
   useEffect(() => {
     let isCurrent = true;
     const read = async () => {
       const query = new URLSearchParams({ fieldSelector: `metadata.name=${name}`, ...exactly(at) });
-      const { apiVersion, items } = await session.json(`${listPath(resource, namespace)}?${query}`);
-      if (items.length === 0) return { text: `${name} did not exist at revision ${at}.` };
-      const object = { apiVersion, kind: resource.kind, ...items[0] };
-      delete object.metadata.managedFields;
-      return { object, text: await askScheduler(session, "yaml", { object }) };
+      const list = await exactJson(session, `${listPath(resource, namespace)}?${query}`);
+      if (list.items.length === 0) return { problem: `${name} did not exist at revision ${at}.` };
+      return { object: { ...itemOf(list, list.items[0]), kind: resource.kind } };
     };
-    void read().catch((error) => ({ text: String(error.message) }))
-      .then((result) => isCurrent && setFound(result));
+    void read().catch((error) => ({ problem: describeProblem(error) }))
+      .then((result) => isCurrent && setFound({ at, ...result }));
     return () => void (isCurrent = false);
   }, [at]);
-  const { object, text } = found ?? {};
+  const { object, problem } = found?.at === at ? found : {};
   return (
     <>
       <Heading {...{ resource, namespace, name, object }} />
+      <State {...{ object, problem }} subject={`${resource.kind} ${name}`} />
       {object && <Details {...{ object, resource }} />}
-      {!object && text && <p class="problem" role="status">{text}</p>}
       <Part name="The events">
         <Events kind={resource.kind} {...{ namespace, name }} />
       </Part>
       {object && (
         <Yaml resource={resource}>
-          <pre
-            class="log"
-            tabIndex={0}
-            role="region"
-            aria-label={`${resource.kind} ${name} as YAML`}
-          >{text}</pre>
+          <EarlierText object={object} />
         </Yaml>
       )}
     </>
+  );
+}
+
+function EarlierText({ object }: { readonly object: KubeObject }) {
+  const yaml = useYaml();
+  const label = `${object.kind} ${object.metadata.name} as YAML`;
+  return (
+    <pre
+      class="log"
+      tabIndex={0}
+      role="region"
+      aria-label={label}
+    >{yaml && textOf(yaml, object)}</pre>
   );
 }
 

@@ -1,0 +1,73 @@
+/** The state of each action on an object, which lasts until the user dismisses it. */
+const STORAGE_KEY = "balsa-activities";
+
+export interface Progress {
+  readonly state: "Running" | "Blocked" | "Stopped" | "Failed" | "Done";
+  readonly text: string;
+}
+
+export interface Activity extends Progress {
+  /** The action and its object. */
+  readonly title: string;
+  /** Present while it continues. */
+  readonly run?: AbortController;
+}
+
+/** Reports the progress of a long action. */
+export type Report = (progress: Progress) => void;
+
+export class Activities {
+  onChange: () => void = () => {};
+  readonly #all = new Map<string, Activity>();
+
+  get all(): readonly Activity[] {
+    return [...this.#all.values()];
+  }
+
+  get running(): readonly Activity[] {
+    return this.all.filter(({ run }) => run !== undefined);
+  }
+
+  /** Ends and replaces an activity with the same title. */
+  show(title: string, progress: Progress, run?: AbortController): void {
+    const earlier = this.#all.get(title)?.run;
+    if (earlier !== run) earlier?.abort();
+    this.#all.set(title, { ...progress, title, run });
+    this.onChange();
+  }
+
+  /** @param work returns its last state; it must end when the signal is aborted */
+  async follow(
+    title: string,
+    first: Progress,
+    work: (report: Report, signal: AbortSignal) => Promise<Progress>,
+  ): Promise<void> {
+    const run = new AbortController();
+    this.show(title, first, run);
+    const report: Report = (progress) => run.signal.aborted || this.show(title, progress, run);
+    const last = await work(report, run.signal);
+    if (!run.signal.aborted) this.show(title, last);
+  }
+
+  /** Ends and removes activities. */
+  dismiss(titles: readonly string[] = [...this.#all.keys()]): void {
+    for (const title of titles) {
+      this.#all.get(title)?.run?.abort();
+      this.#all.delete(title);
+    }
+    this.onChange();
+  }
+
+  /** Leaves a note about the running activities for the next page in this tab. */
+  save(storage: Storage): void {
+    storage.setItem(STORAGE_KEY, JSON.stringify(this.running.map(({ title }) => title)));
+  }
+
+  restore(storage: Storage): void {
+    const text = "The page was reloaded or left before the end. Start it again to continue.";
+    for (const title of JSON.parse(storage.getItem(STORAGE_KEY) ?? "[]")) {
+      this.show(title, { state: "Stopped", text });
+    }
+    storage.removeItem(STORAGE_KEY);
+  }
+}

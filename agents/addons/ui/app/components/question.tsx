@@ -1,0 +1,47 @@
+/** The frame of each question before an action. */
+import type { ComponentChildren } from "preact";
+import { useLayoutEffect, useRef } from "preact/hooks";
+import type { Action } from "../actions.ts";
+import type { Subject } from "../data/write.ts";
+
+export interface QuestionProps {
+  readonly action: Action;
+  readonly subjects: readonly Subject[];
+  /** The subjects, as text. */
+  readonly names: string;
+  readonly onAnswer: (value: string) => void;
+  readonly onCancel: () => void;
+}
+
+interface FrameProps extends QuestionProps {
+  /** The answer that the button gives; null disables it. */
+  readonly value: string | null;
+  readonly isWide?: boolean;
+  readonly children: ComponentChildren;
+}
+
+export function Question({ action, children, isWide, onAnswer, onCancel, value }: FrameProps) {
+  const dialog = useRef<HTMLDialogElement>(null);
+  useLayoutEffect(() => dialog.current?.showModal(), []);
+  return (
+    <dialog
+      ref={dialog}
+      class={isWide ? "drain" : undefined}
+      onCancel={onCancel}
+      aria-label={action.label}
+    >
+      <form
+        onSubmit={(event) => {
+          event.preventDefault();
+          if (value !== null) onAnswer(value);
+        }}
+      >
+        {children}
+        <div class="buttons">
+          <button type="button" onClick={onCancel}>Cancel</button>
+          <button type="submit" class="main" disabled={value === null}>{action.label}</button>
+        </div>
+      </form>
+    </dialog>
+  );
+}

@@ -1,0 +1,93 @@
+/** Creates objects. An existing one is changed only after a preview, with server-side apply. */
+import { parseExactJson } from "../../../api/large_integers.ts";
+import type { KubeObject } from "../../../api/meta.ts";
+import type { Manifest } from "../scheduling/questions.ts";
+import type { Shell } from "./context.ts";
+import { type ApiResource, discover } from "./data/discovery.ts";
+import type { FieldRow } from "./fields.ts";
+import { describeProblem } from "./data/live_list.ts";
+import { changesSince } from "./object_state.ts";
+import type { Target } from "./data/paths.ts";
+import { Outdated, see, write } from "./data/write.ts";
+
+/** The server serves a new kind a moment after its definition. */
+const [MAX_DISCOVERIES, DISCOVERY_MILLIS] = [20, 500];
+
+export type Outcome =
+  | { readonly kind: "problem"; readonly message: string }
+  | { readonly kind: "created" | "updated" | "unchanged"; readonly target: Target }
+  | {
+    readonly kind: "exists";
+    readonly target: Target;
+    readonly changes: readonly FieldRow[];
+    /** True if an update was refused, because the object has changed since the last preview. */
+    readonly isRepeated: boolean;
+    readonly update: () => Promise<Outcome>;
+  };
+
+type Creator = Pick<Shell, "discoverAgain" | "namespace" | "resources" | "session">;
+
+/** @param isDefined true if the user has just applied a definition of its kind */
+export async function create(shell: Creator, manifest: Manifest, isDefined: boolean) {
+  try {
+    const resource = await resourceOf(shell, manifest, isDefined ? MAX_DISCOVERIES : 1);
+    const namespace = resource.isNamespaced
+      ? manifest.namespace || shell.namespace || "default"
+      : "";
+    const target = { resource, namespace, name: manifest.name };
+    return await apply(shell, target, parseExactJson(manifest.json), null);
+  } catch (error) {
+    return problemOf(error);
+  }
+}
+
+const problemOf = (error: unknown): Outcome => ({
+  kind: "problem",
+  message: describeProblem(error),
+});
+
+/** @param seen the object that the user has agreed to change; null = none */
+async function apply(
+  shell: Creator,
+  target: Target,
+  manifest: KubeObject,
+  seen: KubeObject | null,
+): Promise<Outcome> {
+  const change = { kind: "apply", manifest } as const;
+  try {
+    const { after } = await write(shell.session, { ...target, object: seen }, change);
+    if (seen !== null) return { kind: "updated", target };
+    // Without this, a later update is rejected as a conflict; the object is complete anyway.
+    await see(shell.session, target, after.metadata.uid)
+      .then((created) => write(shell.session, created, { kind: "adopt" })).catch(() => {});
+    return { kind: "created", target };
+  } catch (error) {
+    if (!(error instanceof Outdated) || error.latest === null) throw error;
+    const object = error.latest;
+    const { after } = await write(shell.session, { ...target, object }, change, { isDryRun: true })
+      .catch((cause) => {
+        throw new Error(`It already exists, and can't be updated: ${cause.message}`);
+      });
+    const changes = changesSince(object, after);
+    if (changes.length === 0) return { kind: "unchanged", target };
+    const update = () => apply(shell, target, manifest, object).catch(problemOf);
+    return { kind: "exists", target, changes, isRepeated: seen !== null, update };
+  }
+}
+
+async function resourceOf(
+  { discoverAgain, resources, session }: Creator,
+  { apiVersion, kind }: Manifest,
+  discoveries: number,
+): Promise<ApiResource> {
+  const group = apiVersion.includes("/") ? apiVersion.split("/")[0] : "";
+  const isWanted = (one: ApiResource) => one.group === group && one.kind === kind;
+  let found = resources.find(isWanted);
+  for (let count = 0; found === undefined && count < discoveries; count++) {
+    if (count > 0) await new Promise((resolve) => setTimeout(resolve, DISCOVERY_MILLIS));
+    found = (await discover(session)).find(isWanted);
+    if (found !== undefined) await discoverAgain();
+  }
+  if (found === undefined) throw new Error(`This server has no ${kind} of ${apiVersion}`);
+  return { ...found, version: apiVersion.split("/").at(-1)! };
+}

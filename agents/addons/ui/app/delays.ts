@@ -1,0 +1,27 @@
+/** PURE. Why an accepted change does not take effect immediately; "" if it does. */
+import type { KubeObject } from "../../../api/meta.ts";
+
+/** After a change of a workload's template. */
+export function delayOfPods({ spec }: KubeObject): string {
+  const { rollingUpdate, type } = spec.updateStrategy ?? {};
+  if (type === "OnDelete") {
+    return "Its update strategy is OnDelete: a pod is replaced only after you have deleted it.";
+  }
+  const kept = rollingUpdate?.partition ?? 0;
+  return kept > 0 ? `Its partition is ${kept}: pods with lower ordinals are not replaced.` : "";
+}
+
+/** @param object a Status has no delay */
+export function delayOfDeletion({ kind, metadata, spec }: KubeObject): string {
+  if (!metadata?.deletionTimestamp) return "";
+  const finalizers = [
+    ...metadata.finalizers ?? [],
+    ...kind === "Namespace" && spec.finalizers || [],
+  ];
+  if (finalizers.length > 0) {
+    return `Its deletion waits for the finalizers: ${finalizers.join(", ")}.`;
+  }
+  return metadata.deletionGracePeriodSeconds
+    ? "Its deletion waits for its containers to stop."
+    : "";
+}

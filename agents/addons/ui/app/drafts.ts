@@ -1,0 +1,51 @@
+/** Typed text, which waits for its user's return from other pages, or after an expired session. */
+import { useReducer } from "preact/hooks";
+import { useShell } from "./context.ts";
+
+export interface Draft {
+  readonly text: string;
+  /** True = the user is asked before the text is lost. */
+  readonly isUnsaved: boolean;
+}
+
+/** By user and name. */
+const drafts = new Map<string, Draft>();
+
+export const hasUnsavedText = () => [...drafts.values()].some(({ isUnsaved }) => isUnsaved);
+export const forgetDrafts = () => drafts.clear();
+
+export interface DraftSlot<T> {
+  /** Also has what was typed since the page was drawn. */
+  readonly get: () => T | undefined;
+  readonly set: (draft: T | undefined) => void;
+}
+
+export function useDraft<T extends Draft>(name: string): DraftSlot<T> {
+  const key = `${useShell().user} ${name}`;
+  const [, redraw] = useReducer((count: number) => count + 1, 0);
+  return {
+    get: () => drafts.get(key) as T | undefined,
+    set(draft) {
+      if (draft === undefined) drafts.delete(key);
+      else drafts.set(key, draft);
+      redraw(0);
+    },
+  };
+}
+
+/** The text of a form. */
+export function useTypedText(name: string) {
+  const { get, set } = useDraft(name);
+  const text = get()?.text ?? "";
+  return {
+    text,
+    type: (typed: string) => set({ text: typed, isUnsaved: typed.trim() !== "" }),
+    /** With the text of a file, or a generated one. */
+    replace(given: string): void {
+      if (get()?.isUnsaved && !confirm("Replace the text that you have typed?")) return;
+      set({ text: given, isUnsaved: false });
+    },
+    /** Call it when `text` has served its purpose. */
+    markUsed: () => void (get()?.text === text && set({ text, isUnsaved: false })),
+  };
+}
