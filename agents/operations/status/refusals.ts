@@ -1,7 +1,6 @@
 /** The Ingresses, Gateways, routes and load balancers that Balsa refuses to serve, for `balsa status`. */
 import { GATEWAY_RESOURCES, ROUTE_PLURALS } from "../../addons/ingress/plan/gateway/types.ts";
-import { CONTROLLER, isOurs } from "../../addons/ingress/plan/classes.ts";
-import { REFUSED_ANNOTATION } from "../../addons/ingress/plan/planned.ts";
+import { CONTROLLER, isOurs, REFUSED_ANNOTATION } from "../../addons/ingress/plan/classes.ts";
 import type { Problem } from "../../api/diagnose.ts";
 import type { Condition, KubeObject } from "../../api/meta.ts";
 import type { Resource } from "../../api/resource.ts";

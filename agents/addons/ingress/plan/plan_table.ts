@@ -4,19 +4,13 @@ import { ingresses as resource } from "../../../api/resources.ts";
 import type { Ingress, IngressClass } from "../../../api/types.ts";
 import { objectKey } from "../../../client/lister.ts";
 import { type GatewayHosts, type RoutingTable, tableOf } from "../routes.ts";
-import { isOurs } from "./classes.ts";
+import { isOurs, REFUSED_ANNOTATION } from "./classes.ts";
 import { withClusterLocal } from "./cluster_local.ts";
 import { type ReservedHosts, withoutReservedHosts } from "./reserved_hosts.ts";
 import { withoutExternalNames } from "./external_names.ts";
 import { Canaries } from "./plan_canary.ts";
 import { planIngress, type Planned, routesOf } from "./plan_ingress.ts";
-import {
-  type CertificateRef,
-  type Problem,
-  REFUSED_ANNOTATION,
-  type SecretOf,
-  type StatusChange,
-} from "./planned.ts";
+import type { CertificateRef, Problem, SecretOf, StatusChange } from "./planned.ts";
 import { extendProtections, type ServiceOf } from "./protections.ts";
 
 /** A message can quote a user's text. */

@@ -3,9 +3,6 @@ import type { Resource } from "../../../api/resource.ts";
 import type { Secret } from "../../../api/types.ts";
 import type { ClientCheck } from "../routes.ts";
 
-/** Of an Ingress, which has no conditions: the first reason why a part of it is not served. */
-export const REFUSED_ANNOTATION = "balsa.dev/refused";
-
 /** For an event about the object. */
 export interface Problem {
   readonly reason: string;
