@@ -46,10 +46,9 @@ export class ServerRecords {
 
   /** Publishes this server. Errors: rejects with ApiError when the store can't write. */
   async start(): Promise<void> {
-    const { address } = this.#place;
-    const publish = () => isPublishable(address) ? this.#renew() : this.#publish([]);
+    const publish = () => this.#renew();
     this.#stopRetrying = await writeAtStart(this.#deps, "publish the Service kubernetes", publish);
-    if (isPublishable(address)) this.#keepRenewing();
+    this.#keepRenewing();
   }
 
   /** Publishes another address instead. A failure, as in a full store, only delays that. */
@@ -106,6 +105,7 @@ export class ServerRecords {
 
   /** Renewing a lease of the store writes nothing to its disk, so the record is kept. */
   async #renew(): Promise<void> {
+    if (!isPublishable(this.#place.address)) return await this.#publish([]);
     const renewed = this.#lease === 0n ? null : await this.#deps.store.leaseKeepAlive(this.#lease);
     const addresses = renewed?.kind === "lease" && renewed.ttlSeconds > 0
       ? await this.#addresses()

@@ -21,11 +21,21 @@ import { FRONT_PROXY_CLIENT } from "../auth/ca.ts";
 import { bootstrapClusterRoles, bootstrapNamespaceRoles } from "./bootstrap_roles.ts";
 import { copyJson, equalJson } from "../../api/json_values.ts";
 import type { WriteDependencies } from "../dependencies.ts";
-import { apiVersionOf } from "../../api/resource_names.ts";
+import { apiVersionOf, groupResourceOf } from "../../api/resource_names.ts";
+import { encodeUtf8 } from "../../api/text/utf8.ts";
 import { cachedObject } from "../cache/lookup.ts";
+import { encodeKey } from "../registry.ts";
+import { readValue } from "../storage/follow_key.ts";
+import { storeError } from "../storage/store_errors.ts";
 import { createOwn, deleteOwn, updateOwn } from "../verbs/own_writes.ts";
 
-const SYSTEM_NAMESPACES = ["default", "kube-system", "kube-public", "kube-node-lease"] as const;
+export const SYSTEM_NAMESPACES = ["default", "kube-system", "kube-public", "kube-node-lease"];
+export const AUTHENTICATION = {
+  namespace: "kube-system",
+  name: "extension-apiserver-authentication",
+} as const;
+/** Outside the prefix that the caches watch. */
+const AUTHORITIES_KEY = "/balsa/published-authorities";
 const SYSTEM_CRITICAL = 2_000_000_000;
 
 const SYSTEM_CLASSES = [
@@ -44,15 +54,19 @@ const SYSTEM_CLASSES = [
 
 /** Objects are written concurrently, because each round trip to the store delays the start. */
 export async function bootstrap(deps: WriteDependencies): Promise<void> {
-  const created = SYSTEM_NAMESPACES.map((name) => ensure(deps, namespaces, { metadata: { name } }));
   await Promise.all([
-    Promise.all(created).then(() => bootstrapNamespaceRoles(deps)),
+    createNamespaces(deps).then(() => bootstrapNamespaceRoles(deps)),
     ...SYSTEM_CLASSES.map(({ name, ...parts }) =>
       ensure(deps, priorityClasses, { metadata: { name }, ...parts })
     ),
     bootstrapClusterRoles(deps),
     endTokenTracking(deps),
   ]);
+}
+
+export function createNamespaces(deps: WriteDependencies): Promise<unknown> {
+  const create = (name: string) => ensure(deps, namespaces, { metadata: { name } });
+  return Promise.all(SYSTEM_NAMESPACES.map(create));
 }
 
 /**
@@ -77,26 +91,65 @@ async function remove(
   });
 }
 
+/** PEM of the CA of clients, and of the CA behind this server's front proxy certificate. */
+export interface Authorities {
+  readonly clientCa: string;
+  readonly frontProxyCa: string;
+}
+
 /**
- * Publishes the CAs and headers with which extension API servers authenticate users.
- * @param pki PEM of the CA of clients, and of the CA behind this server's front proxy certificate.
+ * Publishes the CAs and headers with which extension API servers and kubelets authenticate users.
+ * Servers differ while a CA is replaced, so a change is recorded in the store first.
  */
 export async function publishAuthentication(
   deps: WriteDependencies,
-  pki: { readonly clientCa: string; readonly frontProxyCa: string },
+  own: Authorities,
 ): Promise<void> {
-  await keep(deps, configMaps, {
-    metadata: { name: "extension-apiserver-authentication", namespace: "kube-system" },
+  const { data } = authenticationOf(own);
+  const recorded = await readAuthorities(deps);
+  const before = recorded === null
+    ? cachedObject(deps.watchCache, configMaps, AUTHENTICATION)
+    : authenticationOf(recorded);
+  if (before !== undefined && !equalJson(before.data, data)) {
+    const [key, value] = [encodeKey(AUTHORITIES_KEY), encodeUtf8(JSON.stringify(own))];
+    const response = await deps.store.put({ kind: "put", key, value });
+    if (response.kind !== "put") throw storeError(response, groupResourceOf(configMaps), "update");
+  }
+  await keep(deps, configMaps, authenticationOf(own), ["data"]).catch(ignoreConflict);
+}
+
+/** Prefers the recorded CAs, and thus never undoes the change of another server. */
+export async function repairAuthentication(
+  deps: WriteDependencies,
+  own: Authorities,
+): Promise<void> {
+  const version = () =>
+    cachedObject(deps.watchCache, configMaps, AUTHENTICATION)?.metadata.resourceVersion;
+  const before = version();
+  const wanted = authenticationOf(await readAuthorities(deps) ?? own);
+  // A newer version can belong to a newer record; it causes another repair.
+  if (version() === before) await keep(deps, configMaps, wanted, ["data"]).catch(ignoreConflict);
+}
+
+/** @returns null until a server changes the published ones */
+async function readAuthorities({ store }: WriteDependencies): Promise<Authorities | null> {
+  const { kv } = await readValue(store, AUTHORITIES_KEY);
+  return kv === undefined ? null : JSON.parse(new TextDecoder().decode(kv.value));
+}
+
+function authenticationOf({ clientCa, frontProxyCa }: Authorities): KubeObject {
+  return {
+    metadata: AUTHENTICATION,
     data: {
-      "client-ca-file": pki.clientCa,
+      "client-ca-file": clientCa,
       "requestheader-allowed-names": JSON.stringify([FRONT_PROXY_CLIENT]),
-      "requestheader-client-ca-file": pki.frontProxyCa,
+      "requestheader-client-ca-file": frontProxyCa,
       "requestheader-extra-headers-prefix": '["X-Remote-Extra-"]',
       "requestheader-group-headers": '["X-Remote-Group"]',
       "requestheader-uid-headers": '["X-Remote-Uid"]',
       "requestheader-username-headers": '["X-Remote-User"]',
     },
-  }, ["data"]).catch(ignoreConflict);
+  };
 }
 
 /**

@@ -2,6 +2,7 @@
 import { within } from "../../machine/clock.ts";
 import { formatHostPort } from "../../api/ip.ts";
 import { extendServing, type Pki } from "../auth/ca.ts";
+import { repairOwnObjects } from "../bootstrap/own_objects.ts";
 import type { ApiServerConfig } from "../config.ts";
 import type { Dependencies } from "../dependencies.ts";
 import { leaseNameOf, showServer } from "../identity_lease.ts";
@@ -31,15 +32,16 @@ export class Presence {
   }
 
   /**
-   * Publishes this server's address in the cluster, and renews it.
+   * Publishes this server's address in the cluster, and maintains it and the server's objects.
    * @returns the port
    * Errors: rejects with ApiError if the store can't write.
    */
   async publish(
-    { advertiseAddress, endpointAddress = advertiseAddress, hostname = advertiseAddress }:
-      ApiServerConfig,
+    config: ApiServerConfig,
     { clusterIp, version }: { readonly clusterIp: string; readonly version: VersionFollower },
   ): Promise<number> {
+    const { advertiseAddress, endpointAddress = advertiseAddress, hostname = advertiseAddress } =
+      config;
     const { port } = this;
     const place = { clusterIp, address: endpointAddress };
     this.#records = new ServerRecords(this.#deps, place, { port });
@@ -47,7 +49,13 @@ export class Presence {
     const identity = { hostname, address: formatHostPort(advertiseAddress, port) };
     const stopShowing = await showServer(this.#deps, identity);
     const stopFollowing = version.follow(await leaseNameOf(identity));
+    const stopRepairs = repairOwnObjects(
+      this.#deps,
+      () => this.#pki,
+      config.serviceCidr.split(","),
+    );
     this.#stopShowing = () => {
+      stopRepairs();
       stopFollowing();
       return stopShowing();
     };
