@@ -48,6 +48,12 @@ export function accountUser(account: string, program = "kube-controller-manager"
 const KUBELET: Component = { program: "kubelet" };
 const SIMULATED_KUBELET: Component = { program: "kubelet", isSimulated: true };
 
+/**
+ * In a Node's `status.declaredFeatures`: its kubelet serves with the node's client certificate. The
+ * kubelet of an earlier release removes it there, unlike an annotation.
+ */
+export const SERVES_AS_NODE = "BalsaNodeCertificate";
+
 export function nodeUser(node: string, { isSimulated = false } = {}): UserInfo {
   return userOf(`system:node:${node}`, ["system:nodes"], isSimulated ? SIMULATED_KUBELET : KUBELET);
 }

@@ -42,7 +42,7 @@ export const ETCD_FLAGS = {
 export const KUBELET_CLIENT_FLAGS = {
   "kubelet-client-certificate": [file, "", "client certificate for kubelets (default: from --pki-dir)"],
   "kubelet-client-key": [file, "", "private key of --kubelet-client-certificate"],
-  "kubelet-certificate-authority": [file, "", "CA file for kubelets' certificates (default: not verified)"],
+  "kubelet-certificate-authority": [file, "", "CA file for the certificates of kubelets; agents are verified without it (default: others are not verified)"],
   "kubelet-preferred-address-types": [list(choice(ADDRESS_TYPES, "TYPE")), "InternalIP,ExternalIP,Hostname", "node address types to reach kubelets at, in order"],
 } as const satisfies FlagTable;
 

@@ -11,6 +11,7 @@ type NamedFiles = Readonly<
     | "authenticationConfig"
     | "authorizationConfig"
     | "encryptionProviderConfig"
+    | "kubeletCertificateAuthority"
     | "schedulerConfig"
     | "tokenAuthFile",
     string | null
@@ -28,6 +29,7 @@ export function namedFilesOf(flags: NamedFiles): ReadonlyMap<string, string> {
     "authentication-config": flags.authenticationConfig,
     "authorization-config": flags.authorizationConfig,
     "encryption-provider-config": flags.encryptionProviderConfig,
+    "kubelet-certificate-authority": flags.kubeletCertificateAuthority,
     "scheduler-config": flags.schedulerConfig,
     "token-auth-file": flags.tokenAuthFile,
   };

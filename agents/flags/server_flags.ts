@@ -55,6 +55,7 @@ const STORE_FLAGS = {
   "controllers": CLUSTER_FLAGS.controllers,
   "disable-scheduler": CLUSTER_FLAGS["disable-scheduler"],
   "scheduler-config": schedulerConfig,
+  "kubelet-certificate-authority": CLUSTER_FLAGS["kubelet-certificate-authority"],
   ...OOM_FLAGS,
   "peer-port": [port, "2380", "TCP port for the stores of the other servers"],
   "etcd-port": [port, "2379", "TCP port of the etcd v3 API, for clients with a certificate of DATA-DIR/pki/etcd"],

@@ -11,6 +11,7 @@ import {
   single,
 } from "../../store/base/flags/flag_types.ts";
 import { POLICY_FLAG } from "./policy_flag.ts";
+import { KUBELET_CLIENT_FLAGS } from "./apiserver_command_flags.ts";
 import { CONTROLLER_FLAGS } from "./controller_manager_flags.ts";
 import { dnsChoice } from "./dns_flags.ts";
 import { UP_INGRESS_FLAGS } from "./ingress_flags.ts";
@@ -61,6 +62,7 @@ export const CLUSTER_FLAGS = {
   "disable-scheduler": [boolean, "false", "run no scheduler, so that only another one binds pods"],
   "scheduler-config": [file, "", "scheduler configuration (KubeSchedulerConfiguration file)"],
   ...POLICY_FLAG,
+  "kubelet-certificate-authority": KUBELET_CLIENT_FLAGS["kubelet-certificate-authority"],
   "etcd-port": [optional(port), "", "also serve the store's etcd v3 API on this port of 127.0.0.1; 0 = any free port"],
   "etcd-client-cert-auth": [boolean, "true", "require a client certificate of DATA-DIR/pki/etcd on --etcd-port; false = accept plain HTTP too, from every user of this machine"],
   "quota-backend-bytes": [integer(-(2 ** 50), 2 ** 50), "0", "size limit of the built-in store in bytes; creates are rejected at 90 % of it; 0 = 8 GiB, or a third of the memory limit if that is less; negative = no limit"],

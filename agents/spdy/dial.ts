@@ -25,13 +25,14 @@ export interface DialOptions {
     readonly key: string;
     /** PEM of the server's authority; null = any certificate is taken. */
     readonly ca: string | null;
+    readonly user?: TlsClient["user"];
   };
 }
 
 export function tlsClientOf({ tls }: DialOptions): TlsClient {
   if (tls === undefined) return {};
-  const { ca, cert, key } = tls;
-  return ca === null ? { cert, key, insecure: true } : { cert, key, ca };
+  const { ca, cert, key, user } = tls;
+  return ca === null ? { cert, key, insecure: true } : { cert, key, ca, user };
 }
 
 export function clientOn(link: Link): SpdySession {

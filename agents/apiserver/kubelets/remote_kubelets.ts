@@ -6,6 +6,7 @@
 import { httpsOptions } from "../../../store/base/tls/https_agent.ts";
 import type { IncomingMessage } from "node:http";
 import { type Duplex, Readable } from "node:stream";
+import { nodeUser, SERVES_AS_NODE } from "../../api/component_users.ts";
 import { parseAddress } from "../../api/ip.ts";
 import type { KubeObject } from "../../api/meta.ts";
 import { ApiError, badRequest, internalError } from "../../api/status.ts";
@@ -30,8 +31,10 @@ import { openRequest } from "../../../store/base/deno/open_request.ts";
 export interface KubeletClientConfig {
   /** PEM of the client certificate; null = one of the cluster's CA. */
   readonly client: { readonly certificate: string; readonly key: string } | null;
-  /** PEM of the CA of kubelets' certificates; null = any certificate is accepted. */
+  /** PEM of the CA of kubelets other than agents; null = any certificate is accepted. */
   readonly ca: string | null;
+  /** PEM of the present CAs of nodes' certificates; absent = agents count as other kubelets. */
+  readonly clusterCa?: () => string;
   /** Types of a node's addresses, in order of preference. */
   readonly addressTypes: readonly string[];
 }
@@ -54,6 +57,7 @@ const HOST_NAME = /^[\w.-]+$/;
 
 export class RemoteKubelets implements KubeletPort {
   readonly #ca: string | null;
+  readonly #clusterCa: KubeletClientConfig["clusterCa"];
   readonly #pair: PemPair;
   readonly #addressTypes: readonly string[];
   readonly #isAllowed: (address: string) => boolean;
@@ -63,19 +67,24 @@ export class RemoteKubelets implements KubeletPort {
    * @param isAllowed whether the node proxy may connect to an address
    */
   constructor(
-    { ca, addressTypes }: Pick<KubeletClientConfig, "ca" | "addressTypes">,
+    { ca, addressTypes, clusterCa }: Omit<KubeletClientConfig, "client">,
     pair: PemPair,
     isAllowed = isReachable,
   ) {
     this.#isAllowed = isAllowed;
     this.#ca = ca;
+    this.#clusterCa = clusterCa;
     this.#pair = pair;
     this.#addressTypes = addressTypes;
   }
 
-  get #dial(): DialOptions {
+  #dial({ node, nodeName }: Pick<KubeletRequest, "node" | "nodeName">): DialOptions {
     const { certificate: cert, key } = this.#pair;
-    return { peer: "kubelet", tls: { cert, key, ca: this.#ca } };
+    const trust =
+      this.#clusterCa !== undefined && node?.status?.declaredFeatures?.includes(SERVES_AS_NODE)
+        ? { ca: this.#clusterCa(), user: nodeUser(nodeName).name }
+        : { ca: this.#ca };
+    return { peer: "kubelet", tls: { cert, key, ...trust } };
   }
 
   async logs(request: KubeletRequest, signal: AbortSignal): Promise<ReadableStream<Uint8Array>> {
@@ -83,7 +92,7 @@ export class RemoteKubelets implements KubeletPort {
     for (const [name, value] of request.query) {
       if (name !== "container") url.searchParams.append(name, value);
     }
-    return await getStream(url, this.#dial, signal);
+    return await getStream(url, this.#dial(request), signal);
   }
 
   exec(request: KubeletRequest, streams: ExecStreams): Promise<ExecOutcome> {
@@ -108,12 +117,12 @@ export class RemoteKubelets implements KubeletPort {
   }
 
   async portLink(request: KubeletRequest, verb = "portForward"): Promise<Link> {
-    return await dialPorts(this.#url(request, verb, "").href, this.#dial);
+    return await dialPorts(this.#url(request, verb, "").href, this.#dial(request));
   }
 
   async connect(nodeName: string, node: KubeObject | null, port?: number): Promise<Duplex> {
     const place = port === undefined
-      ? { port: kubeletPort(nodeName, node), dial: this.#dial }
+      ? { port: kubeletPort(nodeName, node), dial: this.#dial({ node, nodeName }) }
       : { port };
     const hostname = nodeAddress(nodeName, node, this.#addressTypes);
     return await connectNode({ hostname, ...place }, this.#isAllowed);
@@ -121,7 +130,11 @@ export class RemoteKubelets implements KubeletPort {
 
   async resourceMetrics(nodeName: string, node: KubeObject | null): Promise<string> {
     const url = new URL(`${kubeletBase(nodeName, node, this.#addressTypes)}/metrics/resource`);
-    const response = await get(url, this.#dial, AbortSignal.timeout(METRICS_TIMEOUT_MILLIS));
+    const response = await get(
+      url,
+      this.#dial({ node, nodeName }),
+      AbortSignal.timeout(METRICS_TIMEOUT_MILLIS),
+    );
     const isGood = response.statusCode === 200;
     const text = await textOf(response, isGood ? METRICS_LIMIT : REFUSAL_LIMIT);
     if (isGood) return text;
@@ -139,7 +152,7 @@ export class RemoteKubelets implements KubeletPort {
     if (streams.stdout) url.searchParams.set("output", "1");
     if (streams.stderr) url.searchParams.set("error", "1");
     if (streams.resize) url.searchParams.set("tty", "1");
-    return await runSession(url.href, streams, this.#dial);
+    return await runSession(url.href, streams, this.#dial(request));
   }
 
   /** Errors: throws if the node is unknown, or has no usable address. */

@@ -3,6 +3,7 @@
  * others set after registration stay.
  * Source: kubelet's node status and lease controllers (10 s renewals, 5 min status).
  */
+import { SERVES_AS_NODE } from "../../api/component_users.ts";
 import { datedCondition, findCondition } from "../../api/conditions.ts";
 import { MANAGED_ATTACH } from "../../runtime/attachment_names.ts";
 import { LEAVES_SERVER_PODS } from "../../api/kinds/pod/server_pods.ts";
@@ -58,6 +59,8 @@ export interface NodeIdentity {
   readonly kubeletVersion: string;
   /** Port of this kubelet's HTTPS server; absent = only in its own process. */
   readonly port?: number;
+  /** True if that server presents the node's client certificate. */
+  readonly servesAsNode?: boolean;
   /** Labels and taints at registration in addition to the defaults. */
   readonly labels?: Readonly<Record<string, string>>;
   readonly taints?: readonly Taint[];
@@ -224,7 +227,7 @@ export function nodeStatus(
         ? condition("Ready", "True", "KubeletReady", "kubelet is posting ready status")
         : condition("Ready", "False", "KubeletNotReady", unready),
     ],
-    declaredFeatures: DECLARED_FEATURES,
+    declaredFeatures: [...identity.servesAsNode ? [SERVES_AS_NODE] : [], ...DECLARED_FEATURES],
     images: images.slice(0, MAX_IMAGES),
     daemonEndpoints: identity.port === undefined
       ? node.status?.daemonEndpoints

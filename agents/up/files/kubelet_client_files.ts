@@ -4,15 +4,20 @@ import type { KubeletClientFlags } from "../../flags/apiserver_command_flags.ts"
 import { readNamed } from "../../machine/named_file.ts";
 
 /** Errors: rejects with StartupError, which contains the flag and the file. */
-export async function readKubeletClient(
-  flags: KubeletClientFlags | null,
-): Promise<KubeletClientConfig> {
-  if (flags === null) return DEFAULT_KUBELET_CLIENT;
-  const { kubeletClientCertificate, kubeletClientKey, kubeletCertificateAuthority: caFile } = flags;
+export async function readKubeletClient({
+  kubeletCertificateAuthority: caFile = null,
+  kubeletClientCertificate = null,
+  kubeletClientKey = null,
+  kubeletPreferredAddressTypes,
+}: Partial<KubeletClientFlags>): Promise<KubeletClientConfig> {
   const client = kubeletClientCertificate === null || kubeletClientKey === null ? null : {
     certificate: await readNamed("--kubelet-client-certificate", kubeletClientCertificate),
     key: await readNamed("--kubelet-client-key", kubeletClientKey),
   };
   const ca = caFile === null ? null : await readNamed("--kubelet-certificate-authority", caFile);
-  return { client, ca, addressTypes: flags.kubeletPreferredAddressTypes };
+  return {
+    client,
+    ca,
+    addressTypes: kubeletPreferredAddressTypes ?? DEFAULT_KUBELET_CLIENT.addressTypes,
+  };
 }

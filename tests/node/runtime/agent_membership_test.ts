@@ -57,6 +57,7 @@ systemTest("an agent applies a new CA and a new token", NEEDS, async (t) => {
         // The kubelet trusts only the new CA now, also for the API server's client certificate.
         const pods = () => kubectl("get --raw /api/v1/nodes/one/proxy/pods");
         assert.match(await pods(), /PodList/);
+        assert.match(await kubectl("get node one -o yaml"), /- BalsaNodeCertificate/);
         await stop();
         stop = await start("one", first);
         assert.match(await pods(), /PodList/);

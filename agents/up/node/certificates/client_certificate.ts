@@ -13,13 +13,16 @@ import { portableKey } from "../../../apiserver/auth/kubeconfig.ts";
 export interface NodeCredentials {
   /** Options for a client that always uses the current certificate. */
   readonly options: HttpsClientOptions;
-  /** PEM. */
-  readonly current: () => string;
+  readonly current: () => PemPair;
   /** Adds a CA for the certificates of servers. */
   readonly trust: (pem: string) => Promise<void>;
-  /** @returns stops the renewal */
+  /**
+   * @param onChange receives each new certificate
+   * @returns stops the renewal
+   */
   readonly keep: (
     parts: Pick<CertificateKeeping, "clock" | "log" | "metrics" | "request" | "renewedBy">,
+    onChange?: (pair: PemPair) => void,
   ) => () => void;
 }
 
@@ -66,8 +69,12 @@ export async function nodeCredentials(
   });
   return {
     options: { ...options, credentials: { current: shown } },
-    current: () => current.certificate,
+    current: () => current,
     trust,
-    keep: (parts) => keepCertificate({ ...parts, current, names: [], purpose: "client", use }),
+    keep: (parts, onChange) =>
+      keepCertificate({
+        ...{ ...parts, current, names: [], purpose: "client" },
+        use: (issued) => use(issued).then(() => onChange?.(current)),
+      }),
   };
 }

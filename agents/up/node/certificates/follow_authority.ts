@@ -5,6 +5,7 @@
 import { X509Certificate } from "node:crypto";
 import { pemBlocks } from "../../../../store/base/tls/pem.ts";
 import { nodes } from "../../../api/resources.ts";
+import type { PemPair } from "../../../apiserver/auth/certificates.ts";
 import type { Client } from "../../../client/client.ts";
 import type { Clock } from "../../../machine/clock.ts";
 import type { Log } from "../../../machine/log.ts";
@@ -15,8 +16,7 @@ export const AUTHORITY_ANNOTATION = "balsa/certificate-authority";
 const RETRY_MILLIS = 10_000;
 
 export interface HeldCertificate {
-  /** PEM. */
-  readonly current: () => string;
+  readonly current: () => PemPair;
   /** Resolves when a new certificate is in use, or the renewal failed. */
   readonly renew: () => Promise<void>;
   /** Adds a CA for the certificates of servers. */
@@ -51,8 +51,9 @@ export function followAuthority(
   const sync = async () => {
     const authorities = published;
     if (authorities === "") return;
-    if (!isFromCurrent(current(), authorities)) await renew();
-    if (!isFromCurrent(current(), authorities)) throw new Error("the certificate is not renewed");
+    const isRenewed = () => isFromCurrent(current().certificate, authorities);
+    if (!isRenewed()) await renew();
+    if (!isRenewed()) throw new Error("the certificate is not renewed");
     // The CA with which the node has joined expires, and with it the chain to this one.
     await trust(pemBlocks(authorities, "certificate")[0]);
     await client.patch(nodes, { name: nodeName }, {

@@ -19,6 +19,8 @@ export interface KeptCertificates {
   readonly own: NodeCredentials | null;
   /** Null = it does not request a serving certificate. */
   readonly present: ServingPlace["present"] | null;
+  /** Receives each new client certificate. */
+  readonly onRenewal?: ServingPlace["present"];
   /** Whether to renew its client certificate when the cluster's CA is replaced. */
   readonly followsAuthority: boolean;
   readonly metrics: CertificateMetrics;
@@ -26,7 +28,8 @@ export interface KeptCertificates {
 
 /** @returns stops it */
 export function keepNodeCertificates(
-  { name, names, client, root, own, present, followsAuthority, metrics }: KeptCertificates,
+  { name, names, client, root, own, present, onRenewal, followsAuthority, metrics }:
+    KeptCertificates,
   current: PemPair | null,
   log: Log,
 ): () => void {
@@ -38,7 +41,7 @@ export function keepNodeCertificates(
     ? undefined
     : (renew: () => Promise<void>) => followAuthority(place, { ...own, renew });
   const endings = [
-    own?.keep({ clock, log, metrics, request: ask(), renewedBy }),
+    own?.keep({ clock, log, metrics, request: ask(), renewedBy }, onRenewal),
     present === null ? undefined : keepServingCertificate(
       { root, present },
       { clock, log, metrics, current, names, request: ask(names) },
