@@ -63,6 +63,7 @@ const sections = {
     "load": TIME_FLAGS.load,
     "estimates": TIME_FLAGS.estimates,
     ...QUOTAS_FLAG,
+    "whole-gpus": [boolean, "false", "give a pod that requests a share of a GPU a whole one"],
     "speed": [positive, "1", "factor by which a trace is replayed faster"],
     "time": [choice(["real", "virtual"]), "real", "virtual = skip to the trace's next event whenever the scheduler is idle; measures decisions, not speed"],
   },
@@ -111,8 +112,9 @@ function check(flags: Flags): string[] {
     "--rate and --set don't apply to a trace; --speed does",
     flags.time === "virtual" && (hasCases || kubeconfig !== null || speed !== 1) &&
     "--time virtual needs a trace, and excludes other workloads, --config, --speed and --kubeconfig",
-    !hasTrace(flags) && (flags.load ?? flags.estimates ?? flags.quotas) !== null &&
-    "--load, --estimates and --quotas need a trace",
+    !hasTrace(flags) &&
+    ((flags.load ?? flags.estimates ?? flags.quotas) !== null || flags.wholeGpus) &&
+    "--load, --estimates, --quotas and --whole-gpus need a trace",
     flags.baseline === null && (flags.metrics.length > 0 || flags.tolerance !== null) &&
     "--metric and --tolerance need --baseline",
     flags.schedulers.length === 0 && "--scheduler names no profile",

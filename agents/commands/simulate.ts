@@ -5,7 +5,6 @@ import {
   DEMAND_FLAG,
   EXPERIMENT_FLAGS,
   MODEL_FLAG,
-  positive,
   QUOTAS_FLAG,
   TIME_FLAGS,
   WINDOW_FLAG,
@@ -18,14 +17,9 @@ import {
   WORKLOAD_FLAGS,
 } from "./workload_flags.ts";
 
-const SPEED_FLAG = {
-  "speed": [positive, "1", "factor by which --recording is replayed faster, e.g. 2 or 0.5"],
-} as const;
-
 const sections = {
   "Workload": WORKLOAD_FLAGS,
   "Changes of the workload": {
-    ...SPEED_FLAG,
     ...QUOTAS_FLAG,
     ...MODEL_FLAG,
     ...DEMAND_FLAG,
@@ -47,7 +41,10 @@ function check(flags: FlagValues<typeof sections>): string[] {
   }).find(([, value]) => value) ?? [];
   return [
     ...checkWorkloadFlags(flags),
-    ...flags.speed !== 1 && flags.recording === null ? ["--speed needs --recording"] : [],
+    ...flags.durationSeconds !== null && !flags.controllers
+      ? ["--duration needs --with-controllers"]
+      : [],
+    ...flags.demand && flags.scale !== 1 ? ["--scale can't be combined with --demand"] : [],
     ...timed && flags.demand
       ? [`${timed} can't be combined with --demand, which has no times`]
       : [],
@@ -61,7 +58,7 @@ async function run(flags: FlagValues<typeof sections>): Promise<ExitCode> {
   return await simulate({
     ...flags,
     ...flags.out !== null && filesIn(flags.out, flags),
-    source: sourceOf(flags, flags.speed)!,
+    source: sourceOf(flags)!,
     moved: flags.moved || null,
     seeds: flags.seeds.flat(),
     command,

@@ -75,7 +75,10 @@ export const CONTROLLERS_FLAGS = {
 /** @returns the problems of the flags that name a workload */
 export function checkWorkloadFlags(flags: TableValues<typeof WORKLOAD_FLAGS>): string[] {
   if (sourceOf(flags) === null) return [NAME_ONE_WORKLOAD];
-  return flags.period !== null && flags.trace.length === 0 ? ["--period needs --trace"] : [];
+  const { sample, period, machines, workload } = flags;
+  const ofTraces = { sample: sample === 100 ? null : sample, period, machines, workload };
+  return Object.entries(flags.trace.length === 0 ? ofTraces : {})
+    .flatMap(([name, value]) => value === null ? [] : [`--${name} needs --trace`]);
 }
 
 const NAME_ONE_WORKLOAD =
@@ -84,7 +87,6 @@ const NAME_ONE_WORKLOAD =
 /** @returns null if the flags name no workload, or several */
 export function sourceOf(
   flags: TableValues<typeof WORKLOAD_FLAGS>,
-  speed = 1,
 ): WorkloadSource | null {
   const { nodes, pods, trace, manifests, cluster, kubeconfig, context, recording, snapshot } =
     flags;
@@ -98,10 +100,14 @@ export function sourceOf(
   if (manifests.length > 0) {
     sources.push({ kind: "manifests", files: manifests, nodes: pods === null ? nodes : null });
   }
-  if (recording !== null) sources.push({ kind: "recording", file: recording, speed });
+  if (recording !== null) sources.push({ kind: "recording", file: recording });
   if (snapshot !== null) sources.push({ kind: "snapshot", file: snapshot });
   const isOnlyKubeconfig = (kubeconfig ?? context) !== null && sources.length === 0 &&
     (nodes ?? pods) === null;
   if (cluster || isOnlyKubeconfig) sources.push({ kind: "cluster", kubeconfig, context });
-  return sources.length === 1 ? sources[0] : null;
+  const [source] = sources;
+  if (sources.length !== 1) return null;
+  const isUnused = pods !== null && source.kind !== "tables" ||
+    nodes !== null && !("nodes" in source);
+  return isUnused ? null : source;
 }

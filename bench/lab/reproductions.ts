@@ -56,11 +56,17 @@ async function jobsOf(trace: Workload, name: string): Promise<JobResult> {
   throw new Error(`${name}: ${problemOf(result) || `${result.unschedulable} pods never started`}`);
 }
 
-function item(name: string, unit: string, ours: number, theirs: number): DataItem {
+function item(
+  name: string,
+  unit: string,
+  ours: number,
+  theirs: number,
+  peer = "the authors' simulators",
+): DataItem {
   return {
     data: { Average: ours, Peer: theirs, Ratio: ours / theirs },
     unit,
-    labels: { Name: name, Peer: "the authors' simulators" },
+    labels: { Name: name, Peer: peer },
   };
 }
 
@@ -104,21 +110,65 @@ async function reproduceHelios(directory: string): Promise<DataItem[]> {
   return items;
 }
 
+const BACKFILL = join(EXAMPLES, "slurm_backfill.ts");
+
+/** The runs of `slurm/run.sh`, with their nodes and the policy that is closest to Slurm's. */
+const SLURM = [
+  { run: "builtin_whole", name: "Slurm, whole nodes", nodes: 16, policy: "fifo" },
+  { run: "builtin_shared", name: "Slurm, shared nodes", nodes: 10, policy: "fifo" },
+  {
+    run: "backfill_whole",
+    name: "Slurm's backfill, whole nodes",
+    nodes: 16,
+    policy: BACKFILL,
+  },
+  {
+    run: "backfill_shared",
+    name: "Slurm's backfill, shared nodes",
+    nodes: 10,
+    policy: BACKFILL,
+  },
+] as const;
+
+/** Slurm's own figures are read from its export, without the reader of traces. */
+async function reproduceSlurm(directory: string): Promise<DataItem[]> {
+  const items: DataItem[] = [];
+  for (const { run, name, nodes, policy } of SLURM) {
+    const path = join(directory, `${run}.txt`);
+    const [head, ...rows] = (await Deno.readTextFile(path)).trim().split("\n").map((it) =>
+      it.split("|")
+    );
+    const [eligible, start, end] = ["Eligible", "Start", "End"].map((column) =>
+      rows.map((row) => Date.parse(`${row[head.indexOf(column)]}Z`) / 1000)
+    );
+    const waiting = start.reduce((sum, it, at) => sum + it - eligible[at], 0) / rows.length;
+    const makespan = Math.max(...end) - Math.min(...eligible);
+    const jobs = await jobsOf(await read(path, { machines: nodes }), policy);
+    items.push(
+      item(`${name}: waiting`, "s", jobs.waitingSeconds.mean, waiting, "Slurm 22.05"),
+      item(`${name}: makespan`, "s", jobs.makespanSeconds, makespan, "Slurm 22.05"),
+    );
+  }
+  return items;
+}
+
 async function main(): Promise<number> {
-  const { kth, venus, json } = readFlags("reproductions", {
+  const { kth, venus, slurm, json } = readFlags("reproductions", {
     "kth": [file, "", "the log KTH-SP2 in the Standard Workload Format"],
     "venus": [file, "", "the directory Venus of the Helios traces"],
+    "slurm": [file, "", "a directory with the exports of slurm/run.sh, such as bench/lab/slurm"],
     "json": JSON_FLAG,
   });
-  if (kth === null && venus === null) {
+  if ((kth ?? venus ?? slurm) === null) {
     console.error(
-      "bench reproductions: set --kth or --venus; see agents/docs/research/reproductions.md",
+      "bench reproductions: set --kth, --venus or --slurm; see agents/docs/research/reproductions.md",
     );
     return 1;
   }
   const items = [
     ...kth ? await reproduceEasy(kth) : [],
     ...venus ? await reproduceHelios(venus) : [],
+    ...slurm ? await reproduceSlurm(slurm) : [],
   ];
   printTable([
     ["mean", "here", "reference", "ratio"],

@@ -190,6 +190,7 @@ if (import.meta.main) {
       ...["benchmark", "--time=virtual", `--nodes=${tables.nodes}`, `--pods=${tables.pods}`],
       ...[
         "--scheduler=kube-scheduler",
+        "--whole-gpus",
         `--program=kube-scheduler=${requireTool("kube-scheduler")}`,
       ],
       ...[`--repeat=${options.runs}`, `--out=${directory}`],

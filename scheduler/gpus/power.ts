@@ -7,7 +7,7 @@
 import type { NodeTable } from "../rows/node_table.ts";
 import { GPU_MILLI } from "./gpu_row.ts";
 
-interface Watts {
+export interface Watts {
   readonly idle: number;
   readonly full: number;
 }
@@ -20,11 +20,24 @@ const GPUS: Readonly<Record<string, Watts>> = {
   T4: { idle: 10, full: 70 },
   A10: { idle: 30, full: 150 },
   P100: { idle: 25, full: 250 },
+  V100: { idle: 30, full: 300 },
   V100M16: { idle: 30, full: 300 },
   V100M32: { idle: 30, full: 300 },
   A100: { idle: 50, full: 400 },
 };
+/** Lets scores compare nodes with other models. */
 const OTHER_GPU: Watts = { idle: 25, full: 250 };
+
+const byModel = new Map<string, Watts | null>();
+
+/** @param model such as `A100`, `a100-40gb` or `Tesla-T4`. @returns null if it is unknown */
+export function wattsOf(model: string): Watts | null {
+  let watts = byModel.get(model);
+  if (watts !== undefined) return watts;
+  const word = model.toUpperCase().split(/[^A-Z0-9]+/).find((it) => Object.hasOwn(GPUS, it));
+  byModel.set(model, watts = word === undefined ? null : GPUS[word]);
+  return watts;
+}
 
 /** @returns a row's watts with the given additional CPU and newly used GPUs */
 export function powerOf(table: NodeTable, row: number, cpuMilli = 0, wokenGpus = 0): number {
@@ -34,7 +47,7 @@ export function powerOf(table: NodeTable, row: number, cpuMilli = 0, wokenGpus =
   const running = Math.min(wanted, processors);
   const cpuWatts = running * PROCESSOR.full + (processors - running) * PROCESSOR.idle;
   if (gpus.width === 0 || gpus.count[row] === 0) return cpuWatts;
-  const { idle, full } = GPUS[gpus.modelOf(row)] ?? OTHER_GPU;
+  const { idle, full } = wattsOf(gpus.modelOf(row)) ?? OTHER_GPU;
   const idleGpus = gpus.wholeOf(row) - wokenGpus;
   return cpuWatts + idleGpus * idle + (gpus.count[row] - idleGpus) * full;
 }

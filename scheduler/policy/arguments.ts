@@ -41,7 +41,7 @@ export function toTargets(
 ): Target[] {
   const names: unknown[] = Array.isArray(nodes)
     ? nodes
-    : new Array(job.allocations.length || job.pods.length).fill(nodes);
+    : new Array(job.allocations.length || job.requestedCount).fill(nodes);
   toPodCount(call, job, names.length);
   const rows = Array.from(names, (name) => toRow(call, job, table, name));
   if (gpus === undefined || gpus === null) return rows.map((row) => ({ row }));
@@ -72,7 +72,8 @@ export function toRank(
   value: unknown,
 ): { readonly rank: number; readonly rest: readonly number[] } {
   if (isNumber(value)) return { rank: value, rest: NO_REST };
-  if (Array.isArray(value) && value.length > 0 && [...value].every(isNumber)) {
+  // Unlike `every`, `findIndex` visits the holes of an array.
+  if (Array.isArray(value) && value.length > 0 && value.findIndex(isNoNumber) < 0) {
     return { rank: value[0], rest: value.slice(1) };
   }
   return fail(call, job, `a rank is a number or an array of numbers, not ${show(value)}`);
@@ -94,6 +95,10 @@ export function toText(call: string, job: JobRecord | null, what: string, value:
   return typeof value === "string"
     ? value
     : fail(call, job, `${what} is a string, not ${show(value)}`);
+}
+
+function isNoNumber(value: unknown): boolean {
+  return !isNumber(value);
 }
 
 export function isNumber(value: unknown): value is number {

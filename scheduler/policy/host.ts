@@ -15,8 +15,12 @@ export interface JobInput {
   readonly pods: readonly PodRow[];
   /** Default: those of its first pod. */
   readonly labels?: Labels;
-  /** Default: all. */
+  /** The first pods are those that it requests. Default: all. */
+  readonly requestedPods?: number;
+  /** Default: those that it requests. */
   readonly minPods?: number;
+  /** Default: those of the driver. */
+  readonly costs?: Costs;
   readonly arrivalMillis: number;
   /** Infinity = unknown. */
   readonly estimateMillis: number;
@@ -44,6 +48,8 @@ export interface Costs {
   readonly restartMillis: number;
   /** Delay of a migration or a resize. */
   readonly migrationMillis: number;
+  /** Replaces that for a resize. */
+  readonly resizeMillis?: number;
 }
 
 /** As in a cluster, where a stopped pod starts over. */

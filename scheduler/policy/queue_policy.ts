@@ -23,16 +23,17 @@ export interface Job {
   readonly tenant: string;
   readonly priority: number;
   readonly labels: Labels;
-  /** Number of its pods. */
+  /** Number of the pods that it requests. */
   readonly pods: number;
-  /** Less than `pods` if the job is elastic: with n pods it runs at n / `pods` of its speed. */
+  /** An elastic job can run with `minPods` to `maxPods`; with n it has n / `pods` of its speed. */
   readonly minPods: number;
-  /** Of all its pods together. */
+  readonly maxPods: number;
+  /** Of the requested pods together. */
   readonly requests: Amounts;
   /** Of its first pod. */
   readonly podRequests: Amounts;
   readonly arrivalMillis: number;
-  /** Expected run time with all pods; Infinity = unknown. */
+  /** Expected run time with the requested pods; Infinity = unknown. */
   readonly estimateMillis: number;
   /** True run time; Infinity = endless. Reading it is an error unless the policy is an oracle. */
   readonly durationMillis: number;
@@ -47,7 +48,7 @@ export interface Job {
   readonly startMillis: number | null;
   /** Total time on nodes until now. */
   readonly ranMillis: number;
-  /** Work that is done and not lost, as run time with all pods. */
+  /** Work that is done and not lost, as run time with the requested pods. */
   readonly doneMillis: number;
   /** `estimateMillis` minus `doneMillis`, at least 0. */
   readonly remainingMillis: number;
@@ -163,7 +164,7 @@ export interface Cluster {
 
   /**
    * Starts a job on the nodes with the best scores.
-   * @param pods for an elastic job; default: all
+   * @param pods for an elastic job; default: those that it requests
    * @returns false if it does not fit
    */
   start(job: Job, pods?: number): boolean;

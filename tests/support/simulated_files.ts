@@ -5,6 +5,7 @@ import { runTask } from "../../agents/lab/simulation/experiment.ts";
 import { loadWorkload, type WorkloadSource } from "../../agents/lab/simulation/load_workload.ts";
 import { findPolicySources } from "../../agents/lab/simulation/policies/load_policy.ts";
 import type { RunResult } from "../../agents/lab/simulation/run.ts";
+import { checkFit } from "../../agents/lab/simulation/workloads/check_fit.ts";
 import {
   changeWorkload,
   type WorkloadChanges,
@@ -27,6 +28,7 @@ export async function runSource(
   settings: Settings = {},
 ): Promise<RunResult[]> {
   const { workload } = await loadWorkload(source, settings.quotas);
+  checkFit(workload, source);
   const policies = await findPolicySources(settings.policies ?? ["fifo"]);
   const trace = changeWorkload(workload, settings);
   const experiment = {

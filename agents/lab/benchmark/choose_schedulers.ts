@@ -4,6 +4,7 @@ import { basename, delimiter, join, resolve } from "node:path";
 import type { KubeObject } from "../../api/meta.ts";
 import { objectsIn } from "../../api/text/manifest_objects.ts";
 import { parseYaml } from "../../api/text/yaml.ts";
+import { BASELINES } from "../../../scheduler/mod.ts";
 import { StartupError } from "../../machine/startup_error.ts";
 import { readTextFile } from "../../machine/text_file.ts";
 import { closest } from "../../../store/base/flags/flag_table.ts";
@@ -39,7 +40,13 @@ export async function chooseSchedulers(flags: SchedulerFlags): Promise<Scheduler
     const policy = await policyOf(source);
     const read = policy === null ? await readProfile(source) : parseProfile(policy);
     const profile = flags.time === "virtual" ? inVirtualTime(read) : read;
-    if (policy?.needsOwners && flags.time === "virtual") {
+    if (flags.time === "virtual" && BASELINES.some((it) => it.name === source && it.readsClock)) {
+      throw new StartupError(
+        `${source} decides by run times, but with --time virtual it has the machine's clock`,
+        `use balsa simulate --policy ${source}`,
+      );
+    }
+    if (policy?.needsOwners && flags.time === "virtual" && POLICY_FILE.test(source)) {
       console.error(
         `note: ${source} has the machine's clock, so it sees almost no time pass; if it uses ages ` +
           "or remaining times, as backfilling does, only balsa simulate shows its decisions",

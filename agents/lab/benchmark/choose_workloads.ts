@@ -1,4 +1,5 @@
 /** Finds the workloads that the flags name: cases with parameters, and a trace. */
+import { GPU_MILLI } from "../../../scheduler/mod.ts";
 import { StartupError } from "../../machine/startup_error.ts";
 import { closest } from "../../../store/base/flags/flag_table.ts";
 import { printOmissions } from "../simulation/describe_skipped.ts";
@@ -9,6 +10,8 @@ import {
 } from "../simulation/workloads/estimates.ts";
 import { loadWorkload, type WorkloadSource } from "../simulation/load_workload.ts";
 import { describeFile, type FileFacts, inputsOf } from "../simulation/report/provenance.ts";
+import { requestedPods, type Workload } from "../simulation/workload.ts";
+import { checkFit } from "../simulation/workloads/check_fit.ts";
 import { changeWorkload } from "../simulation/workloads/workload_changes.ts";
 import { named } from "../sources/files.ts";
 import type { RunPlan } from "./run_plan.ts";
@@ -31,6 +34,8 @@ export interface WorkloadFlags extends Pick<RunPlan, "time"> {
   readonly load: number | null;
   readonly estimates: EstimateFactors | null;
   readonly quotas: string | null;
+  /** True if a share of a GPU is rounded up; otherwise it is an error. */
+  readonly wholeGpus?: boolean;
 }
 
 export interface ChosenWorkload {
@@ -117,12 +122,31 @@ function select(cases: readonly TestCase[], pattern: string): Selected[] {
   throw new StartupError(`there is no workload ${pattern} (${hint})`);
 }
 
+/** Errors: throws StartupError if a cluster would run another workload than a simulation. */
+function replayable(trace: Workload, wholeGpus = false): Workload {
+  const sharing = trace.pods.find(({ spec: { gpu } }) => gpu && gpu.milli < GPU_MILLI);
+  if (sharing && !wholeGpus) {
+    throw new StartupError(
+      `pod ${sharing.name} requests a share of a GPU, which schedulers don't understand`,
+      "--whole-gpus rounds shares up; balsa simulate keeps them",
+    );
+  }
+  const thinking = trace.pods.find(({ thinkMillis }) => thinkMillis);
+  if (thinking) {
+    throw new StartupError(
+      `pod ${thinking.name} has a think time, which only balsa simulate applies`,
+    );
+  }
+  return { ...trace, pods: requestedPods(trace.pods) };
+}
+
 async function loadTrace(
   source: WorkloadSource,
-  { estimates, load, quotas, speed, time }: WorkloadFlags,
+  { estimates, load, quotas, speed, time, wholeGpus }: WorkloadFlags,
 ): Promise<ChosenWorkload> {
   const { workload: read, skipped } = await loadWorkload(source, quotas);
-  const loaded = changeWorkload(read, { load });
+  checkFit(read, source);
+  const loaded = changeWorkload(replayable(read, wholeGpus), { load });
   const trace = estimates === null ? loaded : withEstimates(loaded, estimates, ESTIMATE_SEED);
   const endMillis = trace.pods
     .reduce((end, pod) => Math.max(end, pod.arrivalMillis + (pod.durationMillis ?? 0)), 0);

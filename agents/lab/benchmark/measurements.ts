@@ -13,6 +13,8 @@ export interface PodTimes {
   readonly waitedMicros?: number;
   /** Absent = it is not of a trace, or did not end. */
   readonly endedMicros?: number;
+  /** True if it had its node before a recording began; latencies omit it. */
+  readonly isOlder?: true;
   readonly name: string;
   readonly node: string;
 }

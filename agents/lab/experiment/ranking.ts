@@ -4,6 +4,7 @@ import {
   appliesTo,
   type Figure,
   ignoredPods,
+  isComparedAsRatio,
   isRated,
   validRuns,
 } from "../simulation/analysis/figures.ts";
@@ -31,10 +32,11 @@ export function rankingsOf(
   figure: Figure,
 ): Ranking[] {
   const { of, better } = figure;
+  const [sign, asRatio] = [better === "higher" ? 1 : -1, isComparedAsRatio(figure)];
+  const unsigned = (score: number) => sign * score;
   const all = [...workloads].filter(([, runs]) => appliesTo(figure, runs))
     .map(([workload, runs]) => {
       const byPolicy = Map.groupBy(runs, ({ policy }) => policy);
-      const sign = better === "higher" ? 1 : -1;
       const valid = [...byPolicy.values()].map(validRuns);
       const ignored = valid.map((runs) => runs.length > 0 ? ignoredPods(figure, runs) : Infinity);
       const hasRanks = isRated(figure, runs);
@@ -53,7 +55,14 @@ export function rankingsOf(
   const pairs = policies.flatMap((_, a) => policies.slice(0, a).map((_, b) => [b, a] as const));
   const adjusted = holm(
     all.slice(1).flatMap(({ scores, ranks, isOne }) =>
-      pairs.map(([a, b]) => ranks[a] && ranks[b] ? differ(scores[a], scores[b], isOne).pValue : 1)
+      pairs.map(([a, b]) =>
+        ranks[a] && ranks[b]
+          ? differ(scores[a].map(unsigned), scores[b].map(unsigned), {
+            isOneWorkload: isOne,
+            asRatio,
+          }).pValue
+          : 1
+      )
     ),
   );
   return all.map(({ workload, ranks }, index) => {

@@ -1,5 +1,6 @@
 /** Tests of each built-in queue policy against a schedule that is calculated by hand. */
 import assert from "node:assert/strict";
+import { BASELINES } from "../../../scheduler/mod.ts";
 import { baseline, nodeOf, record, type TestJob } from "../../../tests/support/queue_runs.ts";
 
 const POOL = [nodeOf("pool", 10)];
@@ -102,4 +103,25 @@ Deno.test("defrag: a migration frees a whole node, and costs its delay", () => {
   assert.deepEqual(history.b, ["1 n2", "10 n1", "104 end"]);
   assert.deepEqual(history.wide, ["10 n2", "30 end"]);
   assert.equal(record(baseline("fifo"), nodes, jobs).starts.wide, 100);
+});
+
+Deno.test("every baseline starts the job with the higher priority first", () => {
+  const jobs: TestJob[] = [
+    { name: "running", at: 0, seconds: 10, cpus: 10, spec: { priority: 2 } },
+    { name: "low", at: 1, seconds: 20, cpus: 10 },
+    { name: "high", at: 2, seconds: 30, cpus: 10, spec: { priority: 1 } },
+  ];
+  for (const { name } of BASELINES) {
+    assert.deepEqual(startsOf(name, jobs), { running: 0, high: 10, low: 40 }, name);
+  }
+});
+
+Deno.test("srtf and tiresias evict a lower priority, and never a higher one", () => {
+  const jobsWith = (priority: number): TestJob[] => [
+    { name: "long", at: 0, seconds: 1000, cpus: 10, spec: { priority: 1 } },
+    { name: "other", at: 900, seconds: priority > 1 ? 500 : 1, cpus: 10, spec: { priority } },
+  ];
+  for (const name of ["srtf", "tiresias"]) {
+    assert.deepEqual([2, 0].map((it) => startsOf(name, jobsWith(it)).other), [900, 1000], name);
+  }
 });

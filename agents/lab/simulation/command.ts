@@ -23,6 +23,7 @@ import {
 } from "./report/provenance.ts";
 import { type ResultFiles, writePods, writeResults } from "./report/write_results.ts";
 import type { RunResult } from "./run.ts";
+import { checkFit } from "./workloads/check_fit.ts";
 import { checkWindows, type JobWindow } from "./workloads/window.ts";
 import { changeWorkload, type WorkloadChanges } from "./workloads/workload_changes.ts";
 
@@ -128,8 +129,7 @@ async function resume(path: string, experiment: WorkloadExperiment): Promise<Kep
   const kept = await KeptResults.open(path, experiment);
   if (kept.outdated > 0) {
     console.error(
-      `note: ${path} has runs of an earlier release (${kept.outdated}); they lack newer metrics ` +
-        "or preempted by other rules, and are repeated",
+      `note: ${path} has runs of other inputs or another release (${kept.outdated}); they are repeated`,
     );
   }
   return kept;
@@ -158,6 +158,7 @@ async function load(options: SimulateOptions): Promise<Loaded> {
   const { controllers = false, source, demand, scale, moved, quotas } = options;
   if (!controllers) {
     const { workload, skipped } = await loadWorkload(source, quotas);
+    if (demand === null) checkFit(workload, source);
     return { workload: changeWorkload(workload, options), skipped };
   }
   if (quotas) {

@@ -5,7 +5,7 @@ import type { PodGroup } from "../../api/types.ts";
 import { encodeGroup, isFinished } from "../../kube_scheduler/encode.ts";
 import { StartupError } from "../../machine/startup_error.ts";
 import { checkDependencies } from "./engine/dependencies.ts";
-import { describeSkipped } from "./describe_skipped.ts";
+import { checkSkipped, describeSkipped } from "./describe_skipped.ts";
 import { withSlices } from "./workloads/mig.ts";
 import { isRecording, named, readManifestFiles, readRecording } from "../sources/files.ts";
 import type { ClusterSource } from "../sources/source.ts";
@@ -34,7 +34,7 @@ export type WorkloadSource =
     readonly files: readonly string[];
     readonly nodes?: string | null;
   }
-  | { readonly kind: "recording"; readonly file: string; readonly speed: number }
+  | { readonly kind: "recording"; readonly file: string }
   | Extract<ClusterSource, { kind: "cluster" | "snapshot" }>;
 
 export interface LoadedWorkload {
@@ -59,17 +59,26 @@ export async function loadWorkload(
     : pods.length === 0
     ? "pods"
     : "";
-  if (missing !== "") {
-    throw emptyWorkload(source, missing, loaded.skipped);
-  }
-  const workload = withSlices(withWholeGpus(checkDependencies(loaded.workload)));
+  checkSkipped(loaded.skipped);
+  if (missing !== "") throw emptyWorkload(source, missing, loaded.skipped);
+  const skippedRows = source.kind === "trace" ? loaded.skipped.length : 0;
+  const workload = {
+    ...withSlices(withWholeGpus(checkDependencies(loaded.workload, source.kind === "trace"))),
+    ...skippedRows > 0 && { skippedRows },
+  };
   if (quotas === null) return { ...loaded, workload };
-  const skipped = [...loaded.skipped];
+  if (pods.some(({ isExtra }) => isExtra)) {
+    throw new StartupError(
+      "quotas admit a job with a fixed size; omit them, or the column max_pods",
+    );
+  }
+  const skipped: SkippedRow[] = [];
   const read = await named(
     "--quotas",
     () => readQuotas(quotas, workload, (it) => skipped.push(it)),
   );
-  return { workload: { ...workload, quotas: read }, skipped };
+  checkSkipped(skipped);
+  return { ...loaded, workload: { ...workload, quotas: read } };
 }
 
 export function emptyWorkload(
@@ -110,10 +119,15 @@ async function load(source: WorkloadSource): Promise<LoadedWorkload> {
     case "trace": {
       const { paths, nodes = null } = source;
       if (paths.length === 1 && await isRecording(paths[0])) {
-        if (nodes !== null || source.options.period) {
-          throw new StartupError(`${paths[0]} is a recording; omit --nodes and --period`);
+        const { period, part, machines, workload } = source.options;
+        if (part < 1 || (nodes ?? period ?? machines ?? workload ?? null) !== null) {
+          throw new StartupError(
+            `${
+              paths[0]
+            } is a recording; omit --nodes, --period, --sample, --machines and --workload`,
+          );
         }
-        return await load({ kind: "recording", file: paths[0], speed: 1 });
+        return await load({ kind: "recording", file: paths[0] });
       }
       const own = nodes === null ? null : await readNodeTable(nodes);
       const options = { ...source.options, ownNodes: own?.nodes };
@@ -129,8 +143,10 @@ async function load(source: WorkloadSource): Promise<LoadedWorkload> {
     case "recording": {
       const { events, isCut } = await readRecording(source.file);
       const reason = "the recording ends in the middle of a record";
-      const skipped = isCut ? [{ file: source.file, line: events.length + 1, reason }] : [];
-      return { workload: toWorkload(events, source.speed), skipped };
+      const skipped = isCut
+        ? [{ file: source.file, line: events.length + 1, reason, isExpected: true as const }]
+        : [];
+      return { workload: toWorkload(events), skipped };
     }
     case "cluster":
     case "snapshot": {
@@ -180,13 +196,10 @@ function joinNodes(trace: LoadedTrace, { nodes, skipped, assumptions }: LoadedTr
 }
 
 function withDistinctNodes(trace: LoadedTrace): LoadedTrace {
-  const byName = new Map(trace.nodes.map((node) => [node.name, node]));
-  const replaced = trace.nodes.filter((node) => byName.get(node.name) !== node);
-  if (replaced.length === 0) return trace;
-  const note =
-    `${replaced.length} of ${trace.nodes.length} nodes are left out, because a later one ` +
-    `has the same name, such as ${replaced[0].name}; give each node its own name`;
-  return { ...trace, nodes: [...byName.values()], assumptions: [...trace.assumptions ?? [], note] };
+  const names = new Set<string>();
+  const repeated = trace.nodes.find(({ name }) => names.size === names.add(name).size);
+  if (repeated === undefined) return trace;
+  throw new StartupError(`two nodes have the name ${repeated.name}; give each node its own`);
 }
 
 function splitSkipped(trace: LoadedTrace): LoadedWorkload {
@@ -200,8 +213,7 @@ async function workloadOf(client: ListingClient): Promise<Workload> {
   const { podGroups } = await import("../../api/resources.ts");
   const { scheduler, pods, rowOf, read } = await readSnapshot(client);
   const all = pods.filter((pod) => !isFinished(pod)).map((pod) => {
-    const unclaimed = { ...pod, spec: { ...pod.spec, resourceClaims: undefined } };
-    const { template: { spec }, group } = rowOf(unclaimed, true);
+    const { template: { spec }, group } = rowOf(pod, true);
     const name = `${pod.metadata.namespace}/${pod.metadata.name}`;
     return { pod: { name, spec, arrivalMillis: 0, durationMillis: null }, group, wave: 0 };
   });
@@ -209,10 +221,12 @@ async function workloadOf(client: ListingClient): Promise<Workload> {
   const policies = new Map(
     groups.map((it) => [`${it.metadata.namespace}/${it.metadata.name}`, encodeGroup(it)]),
   );
-  const { pods: ganged, assumptions = [] } = withGangs(all, (group) => policies.get(group));
-  if (pods.some(({ spec }) => spec.resourceClaims?.length)) {
-    assumptions.push("ResourceClaims are ignored; --with-controllers applies them");
+  const { pods: ganged, assumptions, problems } = withGangs(all, (group) => policies.get(group));
+  const claiming = pods.find((pod) => !isFinished(pod) && pod.spec.resourceClaims?.length);
+  if (claiming) {
+    problems.push(`the ResourceClaims of ${claiming.metadata.name} need --with-controllers`);
   }
+  if (problems.length > 0) throw new StartupError(problems.join("\n"));
   return {
     nodes: scheduler.table.nodes.filter((node) => node !== undefined),
     pods: ganged,

@@ -1,8 +1,45 @@
 /** Tests of whole simulations from users' files: each gives the right figure, or an error. */
 import assert from "node:assert/strict";
-import { simulateFiles } from "../../../tests/support/simulated_files.ts";
+import { moduleOf, simulate as simulateTrace } from "../../../tests/support/model_runs.ts";
+import { ownWorkload } from "../../../tests/support/own_tables.ts";
+import {
+  fileOf,
+  runSource,
+  type Settings,
+  simulateFiles,
+} from "../../../tests/support/simulated_files.ts";
+import { WHOLE_TRACE } from "../../../tests/support/trace_files.ts";
+import { compare } from "./analysis/compare.ts";
+import { metricsOf } from "./analysis/figures.ts";
+import { loadWorkload } from "./load_workload.ts";
+import { findPolicySource } from "./policies/load_policy.ts";
+import { chartsOf } from "./report/charts.ts";
+import { comparisonTable } from "./report/comparison_table.ts";
+import { formatCsv } from "./report/format_csv.ts";
+import { formatHtml } from "./report/format_html.ts";
+import { formatTable } from "./report/format_table.ts";
+import { tableAsLatex } from "./report/tables.ts";
+import { scale } from "./workloads/resample.ts";
 
 const GPU_NODE = ["sn,cpu_milli,memory_mib,gpu,model", "n,64000,262144,8,V100"];
+const CPU_NODES = ["sn,cpu_milli,memory_mib,gpu,model", "a,32000,262144,,", "b,32000,262144,,"];
+
+async function makespanOf(...args: Parameters<typeof simulateFiles>): Promise<number> {
+  return (await simulateFiles(...args))[0].makespan_seconds;
+}
+
+/** @param nodes null = those of the log */
+async function simulateLog(
+  name: string,
+  lines: readonly string[],
+  nodes: readonly string[] | null,
+  settings?: Settings,
+): Promise<Record<string, number>[]> {
+  const source = { paths: [fileOf(name, lines)], nodes: nodes && fileOf("nodes.csv", nodes) };
+  return (await runSource({ kind: "trace", options: WHOLE_TRACE, ...source }, settings)).map(
+    metricsOf,
+  );
+}
 
 Deno.test("policies that make the same decisions have the same costs of evictions", async () => {
   const jobs = ["arrival,duration,gpus,priority", "0,1000,8,0", "900,10,8,1"];
@@ -11,4 +48,248 @@ Deno.test("policies that make the same decisions have the same costs of eviction
     const runs = await simulateFiles(GPU_NODE, jobs, { policies, onEviction });
     assert.deepEqual(runs.map((it) => it.completion_mean_seconds), [seconds, seconds]);
   }
+});
+
+Deno.test("a job with more CPUs than a node is a gang, and one that can never start is named", async () => {
+  assert.equal(
+    await makespanOf(CPU_NODES, ["arrival,duration,cpus", "0,1000,64", "1,10,32"]),
+    1010,
+  );
+  const never = {
+    "0,10,65,,": /job job-1 can never start: .* its pod with 65 CPUs/,
+    "0,10,1,9,": /and 9 GPUs; change/,
+    "0,10,1,1,T4": /and 1 GPUs T4; change/,
+  };
+  for (const [row, error] of Object.entries(never)) {
+    await assert.rejects(makespanOf(GPU_NODE, ["arrival,duration,cpus,gpus,gpu_spec", row]), error);
+  }
+});
+
+Deno.test("every format shows that a policy has left a job unfinished, also with one seed", async () => {
+  const lazy = moduleOf(
+    `schedule(cluster) {
+    for (const job of cluster.fitting()) if (job.estimateMillis < 1e5) cluster.start(job);
+  }`,
+    "lazy.js",
+  );
+  const pods = fileOf("jobs.csv", ["arrival,duration,gpus", "0,1000,8", "0,10,8"]);
+  const source = { kind: "tables", nodes: fileOf("nodes.csv", GPU_NODE), pods } as const;
+  const runs = await runSource(source, { policies: ["fifo", lazy] });
+  const comparison = compare(runs);
+  assert.match(formatTable(comparison), /makespan s +1010 +10 n\.c\.\n[^]*unfinished jobs +0 +1\n/);
+  for (
+    const text of [tableAsLatex(comparisonTable(comparison)), formatHtml({ runs, command: "" })]
+  ) {
+    assert.match(text, /makespan.*1010.*10 n\.c\.[^]*unfinished jobs/);
+  }
+  assert.match(formatCsv(runs), /,unfinished_jobs,problem\nfifo,.*,0,\nlazy,.*,1,\n/);
+  assert.deepEqual(chartsOf(runs)[0].lines.map(({ name }) => name), [
+    "fifo",
+    "lazy (without 1 job)",
+  ]);
+});
+
+Deno.test("dependencies and quotas apply, or are rejected by name", async () => {
+  const chain = ["name,arrival,duration,gpus,after", "a,0,100,1,", "b,0,100,1,", "c,0,100,1,a;b"];
+  assert.equal(await makespanOf(GPU_NODE, chain), 200);
+  const jobs = ["arrival,duration,gpus,tenant", "0,100,2,red", "0,100,2,red"];
+  const under = (quota: string) =>
+    makespanOf(GPU_NODE, jobs, { quotas: fileOf("quotas.csv", ["tenant,gpus", quota]) });
+  assert.equal(await under("red,2"), 200);
+  await assert.rejects(under("Red,2"), /line 2: no pod belongs to tenant Red/);
+  await assert.rejects(under("red,1"), /exceeds the quota of red/);
+});
+
+Deno.test("energy is shown only for known models of GPUs", async () => {
+  const energyOf = async (model: string) => {
+    const nodes = [GPU_NODE[0], `n,32000,1,8,${model}`];
+    return (await simulateFiles(nodes, ["arrival,duration,gpus", "0,3600,8"]))[0].energy_kwh;
+  };
+  for (const model of ["A100", "A100-40GB", "NVIDIA-A100-SXM4-80GB"]) {
+    assert.equal(await energyOf(model), 3.215);
+  }
+  for (const model of ["H100", ""]) assert.equal(await energyOf(model), undefined);
+});
+
+Deno.test("objects of manifests have their effect in a cluster, or are rejected", async () => {
+  const jobOf = (metadata: string, spec: string, duration = "", pod = "") =>
+    `{apiVersion: batch/v1, kind: Job, metadata: {${metadata}}, spec: {${spec} template: {
+      metadata: {annotations: {${duration && `balsa.dev/duration: ${duration}`}}},
+      spec: {${pod} containers: [{name: c, resources: {requests: {cpu: "4"}}}]}}}}`;
+  const simulate = async (...objects: string[]) => {
+    const files = [fileOf("all.yaml", objects.map((it) => `---\n${it}`))];
+    return metricsOf(
+      (await runSource({ kind: "manifests", files, nodes: fileOf("n.csv", CPU_NODES) }))[0],
+    );
+  };
+  const short = jobOf("name: short", "", "10s");
+  const map = "{apiVersion: v1, kind: ConfigMap, metadata: {name: m}}";
+  const held = jobOf("name: held", "suspend: true,", "1000s");
+  assert.equal((await simulate(short, held, map)).makespan_seconds, 10);
+  assert.equal((await simulate(jobOf("name: j", "completions: 100,"))).unschedulable_pods, 0);
+  const twins = await simulate(
+    jobOf("name: train, namespace: a", "completions: 10,", "10s"),
+    jobOf(
+      "name: train, namespace: b, annotations: {balsa.dev/arrival: 1000s}",
+      "completions: 2,",
+      "10s",
+    ),
+  );
+  assert.equal(twins.makespan_seconds, 1020);
+  const limited = (spec: string) => jobOf("name: j", spec, "1000s", "activeDeadlineSeconds: 100,");
+  assert.equal((await simulate(limited("backoffLimit: 0,"))).makespan_seconds, 100);
+  await assert.rejects(
+    simulate(limited("")),
+    /Job j has pods that fail, and needs --with-controllers/,
+  );
+  for (
+    const type of ["apps/v1, kind: DaemonSet", "v1, kind: LimitRange", "v1, kind: ResourceQuota"]
+  ) {
+    await assert.rejects(
+      simulate(short, `{apiVersion: ${type}, metadata: {name: x}}`),
+      /x needs --with-controllers/,
+    );
+  }
+  const foreign = short.replace("batch/v1", "batch.volcano.sh/v1alpha1");
+  await assert.rejects(simulate(short, foreign), /creates pods through an operator/);
+});
+
+Deno.test("a configuration with two profiles is rejected", () =>
+  assert.rejects(
+    findPolicySource(fileOf("two.yaml", [
+      "{apiVersion: kubescheduler.config.k8s.io/v1, kind: KubeSchedulerConfiguration,",
+      " profiles: [{schedulerName: default-scheduler}, {schedulerName: pack}]}",
+    ])),
+    /has a second profile, pack/,
+  ));
+
+Deno.test("a job of Slurm keeps its nodes, GPU model, memory, run time and priority", async () => {
+  const head = "JobID|Submit|Start|End|Elapsed|Timelimit|AllocTRES|Priority";
+  const job = (id: number, tres: string, priority = 1) =>
+    `${id}|${id}|${id}|${id + 3600}|01:00:00|02:00:00|${tres}|${priority}`;
+  const policies = [
+    "fifo",
+    "easy-backfill",
+    "conservative-backfill",
+    "srtf",
+    "default",
+    "best-fit",
+  ];
+  const assertAll = async (lines: string[], nodes: string[], seconds: number) => {
+    const runs = await simulateLog("sacct.txt", lines, nodes, { policies });
+    assert.deepEqual(runs.map((it) => it.makespan_seconds), policies.map(() => seconds), lines[2]);
+  };
+  await assertAll([head, job(1, "cpu=32,node=1"), job(2, "cpu=32,node=2")], CPU_NODES, 7200);
+  const models = [GPU_NODE[0], "a,32000,1,4,A100", "t,32000,1,4,T4"];
+  await assertAll([head, ...[1, 2].map((id) => job(id, "cpu=4,gres/gpu:a100=4"))], models, 7200);
+  for (const amounts of ["200G|", "50Gc|", "|gpu:8"]) {
+    const rows = [1, 2].map((id) => `${id}|1|01:00:00|4|${amounts}`);
+    await assertAll(["JobID|Submit|Elapsed|NCPUS|ReqMem|AllocGRES", ...rows], GPU_NODE, 7200);
+  }
+  const running = "1|1|1|Unknown|01:00:00|02:00:00|cpu=64,node=2|1";
+  await assertAll([head, running, job(2, "cpu=32")], CPU_NODES, 7200);
+  const unknown = "2|1|3601|3661|00:01:00|Partition_Limit|cpu=64|1";
+  const [sjf] = await simulateLog("sacct.txt", [head, job(1, "cpu=64"), unknown], GPU_NODE, {
+    policies: ["sjf"],
+  });
+  assert.equal(sjf.job_waiting_mean_seconds, 1800);
+  // Job 3 overtakes job 2, and does not evict job 1.
+  const ranked = [head, job(1, "cpu=64"), job(2, "cpu=64"), job(3, "cpu=64", 4294901759)];
+  for (
+    const run of await simulateLog("sacct.txt", ranked, GPU_NODE, { policies: ["fifo", "default"] })
+  ) {
+    assert.deepEqual([run.preemptions, run.waiting_max_seconds], [0, 7199]);
+  }
+});
+
+Deno.test("copies of a job of Slurm can share nodes with each other", async () => {
+  const paths = [fileOf("sacct.txt", ["JobID|Submit|Elapsed|AllocTRES", "1|0|01:40|cpu=2,node=2"])];
+  const { workload } = await loadWorkload({
+    kind: "trace",
+    paths,
+    options: WHOLE_TRACE,
+    nodes: fileOf("n.csv", CPU_NODES),
+  });
+  const { placements, jobs } = await simulateTrace(scale(workload, 2, 1), "fifo");
+  assert.deepEqual([placements, jobs!.makespanSeconds], [[..."abab"], 100]);
+});
+
+Deno.test("backfilling reserves as many nodes as a job of Slurm needs", async () => {
+  const rows = [
+    "1|0|01:40|01:40|cpu=32",
+    "2|1|01:40|01:40|cpu=32,node=2",
+    "3|2|10:00|10:00|cpu=32",
+    "4|3|00:50|00:50|cpu=32",
+  ];
+  const log = ["JobID|Submit|Elapsed|Timelimit|AllocTRES", ...rows];
+  const policies = ["easy-backfill", "conservative-backfill"];
+  for (const run of await simulateLog("sacct.txt", log, CPU_NODES, { policies })) {
+    // Job 2 starts at 100 s, job 3 at 200 s, and job 4 immediately.
+    assert.equal(run.job_waiting_mean_seconds, (99 + 198) / 4);
+  }
+});
+
+Deno.test("Batsim ends a job at its walltime; SWF has think times, and counts jobs that never ran", async () => {
+  const jobs = [{ id: 1, subtime: 0, walltime: 100, res: 4, profile: "d" }];
+  const workload = JSON.stringify({
+    nb_res: 4,
+    jobs,
+    profiles: { d: { type: "delay", delay: 1000 } },
+  });
+  assert.equal((await simulateLog("w.json", [workload], null))[0].makespan_seconds, 100);
+  const line = (id: number, run: number, cpus: number, status: number, after = "-1 -1") =>
+    `${id} ${id} -1 ${run} -1 -1 -1 ${cpus} 1000 -1 ${status} 1 1 1 1 1 ${after}`;
+  const simulate = async (...lines: string[]) =>
+    (await simulateLog("l.swf", ["; MaxProcs: 8", ...lines], null))[0];
+  const cancelled = await simulate(line(1, 1000, 4, 1), line(2, 0, 8, 5), line(3, 100, 4, 1));
+  assert.deepEqual([cancelled.slowdown_mean, cancelled.skipped_rows], [1, 1]);
+  assert.equal(
+    (await simulate(line(1, 100, 8, 1), line(2, 100, 8, 1, "1 500"))).makespan_seconds,
+    700,
+  );
+  await assert.rejects(simulate(line(1, 100, 8, 1), "2 5 0"), /line 3: it has 3 of 18 fields/);
+});
+
+Deno.test("an elastic job runs with its requested size, unless a policy resizes it", async () => {
+  const jobs = [
+    "name,arrival,duration,gpus,pods,min_pods,max_pods,resize_cost",
+    "a,0,1000,2,2,1,8,30",
+    "b,0,100,4,4,,16,",
+  ];
+  const growing = moduleOf(`schedule(cluster) {
+    cluster.startFitting();
+    const [job, other] = cluster.running();
+    if (job && !other) cluster.resize(job, job.maxPods);
+  }`);
+  const choosy = moduleOf(`schedule(cluster) {
+    for (const job of cluster.pending()) job.pods > 2 ? cluster.reject(job) : cluster.start(job);
+  }`);
+  const policies = [growing, choosy, "fifo", "tiresias", "easy-backfill", "default", "best-fit"];
+  const [grown, rejecting, ...rigid] = await simulateFiles(GPU_NODE, jobs, {
+    policies,
+    migrationCost: 7000,
+  });
+  assert.equal(grown.makespan_seconds, 100 + 30 + 900 / 4);
+  assert.deepEqual([rejecting.rejected_jobs, rejecting.unfinished_jobs], [1, undefined]);
+  for (const run of rigid) {
+    assert.deepEqual([
+      run.job_completion_mean_seconds,
+      run.completion_mean_seconds,
+      run.unschedulable_pods,
+    ], [550, 400, 0]);
+  }
+});
+
+Deno.test("pods that ran before a recording count in no waiting or completion time", async () => {
+  const trace = await ownWorkload(["sn,cpu_milli", "n,3000"], [
+    "name,creation_time,deletion_time",
+    "old-1,0,100",
+    "old-2,0,100",
+    "a,1,11",
+    "b,1,11",
+  ]);
+  const pods = trace.pods.map((pod, at) => at < 2 ? { ...pod, firstNode: "n" } : pod);
+  const metrics = metricsOf(await simulateTrace({ ...trace, pods, isRecorded: true }, "default"));
+  const { waiting_mean_seconds: waiting, job_waiting_mean_seconds: ofJobs } = metrics;
+  assert.deepEqual([waiting, ofJobs, metrics.completion_mean_seconds], [5, 5, 15]);
 });

@@ -20,7 +20,7 @@ import {
 import { garbageLimit } from "../../machine/collect_garbage.ts";
 import { Admission } from "./engine/admission.ts";
 import { boundsOf } from "./engine/bounds.ts";
-import { type ClusterMeans, ClusterMeter } from "./engine/cluster_meter.ts";
+import { type ClusterMeans, ClusterMeter, hasKnownPower } from "./engine/cluster_meter.ts";
 import { Departures } from "./engine/departures.ts";
 import { Dependencies } from "./engine/dependencies.ts";
 import { type Dispatcher, type RunState, uidOf } from "./engine/dispatcher.ts";
@@ -73,11 +73,17 @@ export interface RunResult extends TimesResult, RecordedResult {
   readonly preemptions: number;
   /** Pods that the policy rejected; absent = none. */
   readonly rejected?: number;
+  /** The same two in jobs; absent if each job is one pod. */
+  readonly jobPreemptions?: number;
+  readonly rejectedJobs?: number;
+  /** See `Workload`. */
+  readonly skippedRows?: number;
   /** Of the model; absent = it has none. */
   readonly metrics?: OwnMetrics;
   readonly means: ClusterMeans;
   readonly mostNodesUsed: number;
-  readonly energyKwh: number;
+  /** Absent if the power of a GPU model is unknown. */
+  readonly energyKwh?: number;
   /** Error in the policy itself, "" = none. */
   readonly problem: string;
   /** Problems of controllers, and clamped scores; absent = none. */
@@ -156,6 +162,8 @@ class Run implements RunState {
   readonly #times: PodTimes;
   readonly #placements: string[];
   readonly #dependencies: Dependencies | null;
+  /** The ends of think times; null = no pod has one. */
+  readonly #thinking: Departures | null;
   /** Arrival times of pods that waited for another pod's end. */
   readonly #arrivals = new Map<number, number>();
   /** null = each job has the speed of its trace. */
@@ -172,6 +180,7 @@ class Run implements RunState {
   #arrived = 0;
   #ended = 0;
   #rejected = 0;
+  #rejectedJobs = 0;
   #preemptions = 0;
   #problem = "";
   /** True if the run has ended although events were left. */
@@ -207,6 +216,8 @@ class Run implements RunState {
       ? new QueueDispatcher(this, policy.queue(), model?.bootMillis ?? 0)
       : new PlacementDispatcher(this, this.#speeds !== null);
     this.#dependencies = Dependencies.of(workload.pods);
+    const hasThinking = this.#dependencies && workload.pods.some(({ thinkMillis }) => thinkMillis);
+    this.#thinking = hasThinking ? new Departures(workload.pods.length) : null;
     this.#sampler = hasGpus(workload) ? new GpuSampler(this.scheduler, typicalPods) : null;
     const start = workload.pods[0]?.arrivalMillis ?? 0;
     this.#meter = new ClusterMeter(this.scheduler, start, this.#sampler);
@@ -234,7 +245,12 @@ class Run implements RunState {
   #step(): boolean {
     const { pods } = this.workload;
     const changed = this.#nextChangeMillis();
-    const event = Math.min(this.#nextArrivalMillis(), changed, this.#departures.nextMillis);
+    const event = Math.min(
+      this.#nextArrivalMillis(),
+      changed,
+      this.#departures.nextMillis,
+      this.#thinking?.nextMillis ?? Infinity,
+    );
     const now = Math.min(event, this.#dispatcher.wakeMillis, this.#speeds?.nextMillis ?? Infinity);
     if (now === Infinity || !this.#countTimer(now, event)) return false;
     const isBatch = this.#input.policy.queue !== undefined;
@@ -246,9 +262,10 @@ class Run implements RunState {
     const arrived: number[] = [];
     for (let at; (at = this.#departures.take(now)) >= 0;) {
       this.#depart(at, now);
-      if (this.#dependencies !== null) {
-        for (const it of this.#dependencies.end(at)) arrived.push(it);
-      }
+      if (this.#dependencies !== null) this.#release(this.#dependencies, at, now, arrived);
+    }
+    for (let at; (at = this.#thinking?.take(now) ?? -1) >= 0;) {
+      if (this.#dependencies!.reach(at)) arrived.push(at);
     }
     for (const at of arrived) this.#arrivals.set(at, now);
     while (this.#nextArrivalMillis() === now) {
@@ -267,6 +284,12 @@ class Run implements RunState {
       this.#input.onProgress?.((this.#arrived + this.#ended) / (2 * pods.length));
     }
     return !this.#isAborted;
+  }
+
+  /** @param arrived receives the pods that only waited for this one's end */
+  #release(dependencies: Dependencies, ended: number, now: number, arrived: number[]): void {
+    const think = (at: number, millis: number) => this.#thinking!.set(at, now + millis);
+    for (const at of dependencies.end(ended, think)) arrived.push(at);
   }
 
   /** A rejection is reported to the policy, and can admit other jobs, so it causes another call. */
@@ -384,6 +407,7 @@ class Run implements RunState {
   }
 
   reject(job: readonly number[], now: number): void {
+    this.#rejectedJobs++;
     for (const at of job) {
       this.#rejected++;
       this.#times.reject(at, now);
@@ -484,17 +508,23 @@ class Run implements RunState {
     ].join("; ");
     const lost = isComplete &&
       this.#times.problem(this.#pendingCount, this.scheduler.table.placedCount);
+    const { means, energyKwh } = (workload.isUntimed ? null : this.#idle) ?? this.#measure();
+    const { skippedRows } = workload;
     const result = {
       policy: policy.name,
       seed,
       pods: workload.pods.length,
-      unschedulable: this.#pendingCount,
+      unschedulable: this.#pendingCount - this.#times.pendingExtras,
       preemptions: this.#preemptions,
       ...this.#rejected > 0 && { rejected: this.#rejected },
+      ...workload.pods.some(({ gang }) => gang !== undefined) &&
+        { jobPreemptions: this.#dispatcher.evictedJobs, rejectedJobs: this.#rejectedJobs },
+      ...skippedRows && { skippedRows },
       ...metrics && { metrics },
       ...times,
       ...this.#recorded?.result(policy.name, times),
-      ...(workload.isUntimed ? null : this.#idle) ?? this.#measure(),
+      means,
+      ...hasKnownPower(workload) && { energyKwh },
       mostNodesUsed: this.#meter.mostNodesUsed,
       problem: this.#problem || lost || (policy.queue ? "" : overlooked),
       ...(warning && { warnings: [`policy ${policy.name}: ${warning}`] }),
@@ -504,7 +534,8 @@ class Run implements RunState {
       isUntimed: workload.isUntimed ?? false,
     };
     // The bounds assume the durations of the trace.
-    if (this.#speeds !== null || this.#recorded !== null) return result;
+    const canGrow = workload.pods.some(({ isExtra }) => isExtra);
+    if (this.#speeds !== null || this.#recorded !== null || canGrow) return result;
     const unschedulable = workload.pods.length - this.#ended - this.scheduler.table.placedCount;
     return { ...result, bounds: boundsOf(workload, { ...result, unschedulable }) };
   }

@@ -15,12 +15,18 @@ export interface SimulatedPod {
   readonly controller?: string;
   /** Names of pods, gangs and controllers that must end before it arrives; see `Dependencies`. */
   readonly after?: readonly string[];
+  /** Time from the end of those until it arrives; absent = none. */
+  readonly thinkMillis?: number;
   /** Labels of its job in addition to those of `spec`, which equal pods can then still share. */
   readonly labels?: Labels;
   /** Pods of a gang start together, and restart together if one of them loses its node. */
   readonly gang?: string;
   /** Pods of its gang that a policy has to run at least; absent = all. */
   readonly minPods?: number;
+  /** True if its job runs with it only when a policy gives it more pods than it requested. */
+  readonly isExtra?: true;
+  /** Delay of its job for each resize; absent = that of the workload. */
+  readonly resizeMillis?: number;
   /** Owner of the quota that the pod counts against. */
   readonly tenant?: string;
   /** True if the pod uses spare capacity: it has a low priority and counts against no quota. */
@@ -69,6 +75,8 @@ export interface Workload {
   readonly costs?: Partial<Costs>;
   /** Values that the trace does not publish, and their replacements. */
   readonly assumptions?: readonly string[];
+  /** Rows of a published trace that are left out; absent = none. */
+  readonly skippedRows?: number;
   /** True if it comes from a cluster; pods then wait in the scheduler's own queue. */
   readonly isRecorded?: boolean;
   /** By pod; absent unless the pods and their times are those of a recording. */
@@ -84,6 +92,8 @@ export interface SkippedRow {
   readonly file: string;
   readonly line: number;
   readonly reason: string;
+  /** True if its format allows for it, as for a job that never ran. Any other row is an error. */
+  readonly isExpected?: true;
 }
 
 export function gpuMilliOf({ spec: { gpu } }: Pick<SimulatedPod, "spec">): number {
@@ -97,4 +107,9 @@ export function gpuMilliIn({ gpus }: NodeRow): number {
 /** Each version of each node that exists at some time. */
 export function everyNode({ nodes, nodeChanges = [] }: Workload): NodeRow[] {
   return [...nodes, ...nodeChanges.flatMap(({ node }) => node ?? [])];
+}
+
+/** The pods that jobs run with unless a policy resizes them. */
+export function requestedPods(pods: readonly SimulatedPod[]): readonly SimulatedPod[] {
+  return pods.some(({ isExtra }) => isExtra) ? pods.filter(({ isExtra }) => !isExtra) : pods;
 }

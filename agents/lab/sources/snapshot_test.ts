@@ -43,7 +43,6 @@ Deno.test("the newest version of each object is used, in protobuf or JSON", asyn
     ["/registry/minions/gone", null],
     ["/registry/pods/default/x", encodeObject("io.k8s.api.core.v1.Pod", pod("x", "500m"))],
     ["/registry/pods/default/done", json(pod("done", "1", "Succeeded"))],
-    ["/registry/pods/default/sealed", new TextEncoder().encode("k8s:enc:aescbc:v1:key:…")],
     ["/registry/ranges/serviceips", new Uint8Array([1, 2, 3])],
   ]));
   assert.deepEqual(nodes.map(({ name, allocatable }) => [name, allocatable.cpuMilli]), [
@@ -53,7 +52,12 @@ Deno.test("the newest version of each object is used, in protobuf or JSON", asyn
   assert.deepEqual(pods.map(({ name, spec }) => [name, spec.requests.cpuMilli]), [
     ["default/x", 500],
   ]);
-  assert.deepEqual(reasons, [[9, "the object is encrypted"]]);
+  assert.deepEqual(reasons, []);
+  const sealed = new TextEncoder().encode("k8s:enc:aescbc:v1:key:…");
+  await assert.rejects(
+    load(snapshotOf([["/registry/pods/default/sealed", sealed]])),
+    /sealed: line \d+: the object is encrypted/,
+  );
 });
 
 Deno.test("pods are fitted into the cluster of a snapshot", async () => {

@@ -22,13 +22,24 @@ export class Demand {
   readonly #freeScalars: Float64Array;
   /** True if it requests only CPU, memory and whole GPUs. */
   readonly #isPlain: boolean;
+  /** The most slots of a row. */
+  readonly #mostSlots: number;
   #freeCpu = 0;
   #freeMemory = 0;
   #freeEphemeral = 0;
   #freePods = 0;
 
-  /** @param scalars the extended resources that nodes have to provide themselves */
-  constructor(table: NodeTable, { requests, gpu }: PodSpecRow, scalars: readonly ScalarAmount[]) {
+  /**
+   * @param scalars the extended resources that nodes have to provide themselves
+   * @param isApart true if two of these pods can't share a node
+   */
+  constructor(
+    table: NodeTable,
+    { requests, gpu }: PodSpecRow,
+    scalars: readonly ScalarAmount[],
+    isApart = false,
+  ) {
+    this.#mostSlots = isApart ? 1 : 2 ** 30 - 1;
     this.#table = table;
     this.gpu = gpu;
     this.gpus = new Int32Array(gpu === undefined ? 0 : table.gpus.width);
@@ -39,7 +50,7 @@ export class Demand {
     this.#ephemeralBytes = requests.ephemeralBytes;
     this.#scalars = scalars;
     this.#freeScalars = new Float64Array(scalars.length);
-    this.#isPlain = scalars.length === 0 && requests.ephemeralBytes === 0 &&
+    this.#isPlain = !isApart && scalars.length === 0 && requests.ephemeralBytes === 0 &&
       (gpu === undefined || gpu.milli === GPU_MILLI);
   }
 
@@ -109,7 +120,7 @@ export class Demand {
   /** @param gpus replaces the loaded ones */
   slots(gpus: Int32Array = this.gpus): number {
     if (this.#cpuMilli > 0 && this.#freeCpu < this.#cpuMilli) return 0;
-    let slots = this.#freePods;
+    let slots = Math.min(this.#freePods, this.#mostSlots);
     if (this.gpu !== undefined) {
       const milli = this.#gpuMilli;
       let shares = 0;

@@ -9,12 +9,14 @@ import { readsNoPods } from "../../plugins/reads.ts";
 import type { NodeTable } from "../../rows/node_table.ts";
 import type { PodRow, PodSpecRow, PodTemplate } from "../../rows/pod_row.ts";
 import { RowSet } from "../../rows/row_set.ts";
+import { matchesLabels } from "../../rows/selector.ts";
 import { Demand } from "./demand.ts";
 import { canRank, CLOSED, Ranking, RESERVED, UNRESERVED } from "./ranking.ts";
 import { ALL_JOBS, type Timelines } from "./timelines.ts";
 
 /** Rows times instances that are kept without a job that needs them. */
 const MAX_CELLS = 2 ** 22;
+const HOSTNAME = "kubernetes.io/hostname";
 
 /** Call `refresh` before reading it. */
 export class FreeCapacity {
@@ -183,7 +185,10 @@ export class FreeCapacity {
       filterRows(table, { ...all, filters, onlyNodes: null }, verdicts, { from: 0, to: rows });
     }
     const scalars = all.filters.flatMap(({ run }) => run.scalars ?? []);
-    this.demand = new Demand(table, spec, scalars.filter(({ isBacked }) => !isBacked));
+    const isApart = repelsItself(spec) &&
+      this.#profile.filters.some(({ name }) => name === "InterPodAffinity") &&
+      table.nodes.every((node) => node === undefined || HOSTNAME in node.labels);
+    this.demand = new Demand(table, spec, scalars.filter(({ isBacked }) => !isBacked), isApart);
     this.admits = new Uint8Array(rows);
     this.open = new RowSet(rows);
     this.#unreservedRows = new RowSet(rows);
@@ -220,7 +225,23 @@ export function withoutMemory(spec: PodSpecRow): string {
   const { requests: { cpuMilli, ephemeralBytes, scalars }, nonzeroCpuMilli, gpu } = spec;
   const { requiredNode, nodeSelector, requiredNodeTerms, tolerations, requiredFeatures } = spec;
   const places = [requiredNode, nodeSelector, requiredNodeTerms, tolerations, requiredFeatures];
-  return JSON.stringify([cpuMilli, ephemeralBytes, scalars, nonzeroCpuMilli, gpu, places]);
+  return JSON.stringify([
+    cpuMilli,
+    ephemeralBytes,
+    scalars,
+    nonzeroCpuMilli,
+    gpu,
+    places,
+    repelsItself(spec),
+  ]);
+}
+
+/** True if an anti-affinity keeps equal pods on different nodes. */
+function repelsItself({ requiredAntiAffinity, labels, namespace }: PodSpecRow): boolean {
+  return requiredAntiAffinity.some(({ topologyKey, namespaces, namespaceSelector, selector }) =>
+    topologyKey === HOSTNAME && matchesLabels(selector, labels) &&
+    (namespaces.includes(namespace) || namespaceSelector?.length === 0)
+  );
 }
 
 /** Pods that differ only in what `FreeCapacity` ignores, such as their labels, share one. */

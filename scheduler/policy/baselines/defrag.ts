@@ -1,5 +1,5 @@
 /**
- * Defragmentation by migration. If the oldest job does not fit although the cluster has enough free
+ * Defragmentation by migration. If the first job by priority and arrival does not fit although the cluster has enough free
  * resources, jobs with one pod move from the emptiest nodes to fuller ones until it fits. Other jobs
  * start whenever they fit.
  * Source: the packing by migration of Xiao et al., "Gandiva", OSDI 2018.
@@ -16,7 +16,10 @@ function makeRoom(cluster: Cluster, job: Job): void {
   const used = (node: Node) => node.capacity[resource] - node.free[resource];
   for (const { name } of cluster.nodes().sort((a, b) => used(a) - used(b))) {
     for (const other of cluster.node(name).jobs) {
-      if (other.pods > 1 || !other.isEvictable || other.requests[resource] === 0) continue;
+      if (
+        other.pods > 1 || other.priority > job.priority || !other.isEvictable ||
+        other.requests[resource] === 0
+      ) continue;
       // Each move makes the load more uneven, so no job moves back and forth.
       const least = used(cluster.node(name));
       const target = cluster.scores(other)
@@ -30,6 +33,7 @@ function makeRoom(cluster: Cluster, job: Job): void {
 
 export default function defrag(): QueuePolicy {
   return {
+    order: (job) => -job.priority,
     schedule(cluster) {
       for (const job of cluster.pending()) {
         if (!cluster.fits(job)) makeRoom(cluster, job);

@@ -1,6 +1,6 @@
 /**
  * Dominant resource fairness: the tenant with the lowest share of its most used resource starts its
- * oldest job that fits.
+ * first job that fits, by priority and arrival.
  * Source: Ghodsi et al., "Dominant Resource Fairness", NSDI 2011.
  */
 import type { Cluster, QueuePolicy } from "../queue_policy.ts";
@@ -12,6 +12,7 @@ function dominantShare(cluster: Cluster, tenant: string): number {
 
 export default function drf(): QueuePolicy {
   return {
+    order: (job) => -job.priority,
     queue: (job) => job.tenant,
     schedule(cluster) {
       const shares = new Map(cluster.queues().map((it) => [it, dominantShare(cluster, it)]));

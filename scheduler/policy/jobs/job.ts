@@ -40,8 +40,10 @@ export class JobRecord extends ClassMember {
   state: Job["state"] = "pending";
   /** The pods that have not ended. */
   pods: readonly PodRow[];
-  /** The same at the last time that it was not running. */
+  /** Those of them that it requested at the last time that it was not running. */
   whole: readonly PodRow[];
+  /** The number of the others at that time. */
+  extraPods: number;
   allocations: readonly PodAllocation[] = NONE;
   progress = NO_PROGRESS;
   /** Counts the starts of all jobs. */
@@ -62,12 +64,21 @@ export class JobRecord extends ClassMember {
     this.input = input;
     this.context = context;
     this.profile = profile;
-    this.pods = this.whole = input.pods;
+    this.pods = input.pods;
+    this.whole = requestedOf(input.pods, input);
+    this.extraPods = input.pods.length - this.whole.length;
+  }
+
+  /** The number of pods with which it has a speed of 1. A gang does not slow down as its pods end. */
+  get requestedCount(): number {
+    return Math.min(this.pods.length, this.whole.length);
   }
 
   /** The pods of a gang end one by one, so only the first call copies the list. */
   dropPod(uid: string): void {
-    const pods = this.pods === this.whole ? this.pods.slice() : this.pods as PodRow[];
+    const pods = this.pods.length === this.whole.length + this.extraPods
+      ? this.pods.slice()
+      : this.pods as PodRow[];
     removeAt(this.pods = pods, pods.findIndex((pod) => pod.uid === uid));
   }
 
@@ -81,9 +92,14 @@ export class JobRecord extends ClassMember {
 
   /** Resets the caches after pods were removed or replaced. */
   recount(): void {
-    this.whole = this.pods;
+    this.whole = requestedOf(this.pods, this.input);
+    this.extraPods = this.pods.length - this.whole.length;
     this.parts = this.requests = null;
   }
+}
+
+function requestedOf(pods: readonly PodRow[], { requestedPods }: JobInput): readonly PodRow[] {
+  return requestedPods === undefined ? pods : pods.slice(0, requestedPods);
 }
 
 /** `shift` does not move the other elements. */
@@ -137,6 +153,10 @@ class JobView implements Job {
 
   get minPods(): number {
     return Math.max(1, Math.min(this.#job.input.minPods ?? Infinity, this.pods));
+  }
+
+  get maxPods(): number {
+    return this.pods + this.#job.extraPods;
   }
 
   get requests(): Amounts {
@@ -198,11 +218,12 @@ class JobView implements Job {
   }
 
   toJSON(): Omit<Job, "durationMillis"> {
-    const { id, name, tenant, priority, labels, pods, minPods, requests, podRequests } = this;
+    const { id, name, tenant, priority, labels, pods, minPods, maxPods, requests, podRequests } =
+      this;
     const { arrivalMillis, estimateMillis, isEvictable, state, nodes, gpus } = this;
     const { startMillis, ranMillis, doneMillis, remainingMillis } = this;
     return {
-      ...{ id, name, tenant, priority, labels, pods, minPods, requests, podRequests },
+      ...{ id, name, tenant, priority, labels, pods, minPods, maxPods, requests, podRequests },
       ...{ arrivalMillis, estimateMillis, isEvictable, state, nodes, gpus },
       ...{ startMillis, ranMillis, doneMillis, remainingMillis },
     };

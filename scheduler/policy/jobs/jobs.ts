@@ -58,14 +58,14 @@ export class Jobs {
   }
 
   /** The expected end of a job if it starts or migrates now. */
-  untilOf(job: JobRecord, pods = job.allocations.length || job.pods.length): number {
+  untilOf(job: JobRecord, pods = job.allocations.length || job.requestedCount): number {
     return this.context.nowMillis + this.#lengthOf(job, this.#resumed(job, pods, "migrate"));
   }
 
   /** Adds a job that is not running to its queue. */
   enqueue(job: JobRecord): void {
     job.state = "pending";
-    job.lengthMillis = this.#lengthOf(job, started(job.progress, 0, 1, this.#costs), 0);
+    job.lengthMillis = this.#lengthOf(job, started(job.progress, 0, 1, this.#costsOf(job)), 0);
     if (!job.isAbsent) this.queues.add(job);
   }
 
@@ -87,7 +87,7 @@ export class Jobs {
 
   /** @returns false if the running job has that speed */
   setSpeed(job: JobRecord, speed: number): boolean {
-    const progress = withSpeed(job.progress, this.#now, speed, this.#costs);
+    const progress = withSpeed(job.progress, this.#now, speed, this.#costsOf(job));
     if (progress === job.progress) return false;
     job.progress = progress;
     this.allocator.postpone(job.allocations, this.#now + this.#lengthOf(job, progress));
@@ -103,7 +103,7 @@ export class Jobs {
   start(job: JobRecord, count = job.whole.length): boolean {
     if (job.isAbsent) return false;
     const isWhole = count === job.whole.length;
-    const pods = isWhole ? job.whole : job.whole.slice(0, count);
+    const pods = isWhole ? job.whole : job.pods.slice(0, count);
     const until = isWhole ? this.context.nowMillis + job.lengthMillis : this.untilOf(job, count);
     const allocations = this.allocator.allocate(job, pods, until);
     if (allocations !== null) this.#begin(job, allocations);
@@ -114,7 +114,7 @@ export class Jobs {
   bind(job: JobRecord, targets: readonly Target[]): string {
     const allocations = this.allocator.allocateAt(
       job,
-      job.whole,
+      job.pods,
       targets,
       this.untilOf(job, targets.length),
     );
@@ -128,7 +128,12 @@ export class Jobs {
   adopt(job: JobRecord, sinceMillis: number): void {
     const placed = job.pods.filter(({ uid }) => this.allocator.table.pod(uid) !== undefined);
     if (placed.length === 0) return;
-    job.progress = started(job.progress, sinceMillis, placed.length / job.pods.length, this.#costs);
+    job.progress = started(
+      job.progress,
+      sinceMillis,
+      placed.length / job.requestedCount,
+      this.#costsOf(job),
+    );
     const untilMillis = sinceMillis + this.#lengthOf(job, job.progress, sinceMillis);
     this.#run(job, placed.map(({ uid }) => this.allocator.adopt(uid, untilMillis)));
   }
@@ -172,7 +177,7 @@ export class Jobs {
       job.progress = before;
       job.progress = allocations.length > 0
         ? this.#resumed(job, allocations.length, reason)
-        : stopped(before, this.#now, reason, this.#costs);
+        : stopped(before, this.#now, reason, this.#costsOf(job));
     });
     this.allocator.postpone(allocations, this.#now + this.#lengthOf(job, job.progress));
     return doneAt(before, this.#now) - job.progress.doneMillis;
@@ -194,7 +199,10 @@ export class Jobs {
   stop(job: JobRecord, reason: "evict" | "failure" | "resize"): Effect {
     const { allocations } = job;
     this.leave(job, allocations);
-    const lostMillis = this.#advance(job, stopped(job.progress, this.#now, reason, this.#costs));
+    const lostMillis = this.#advance(
+      job,
+      stopped(job.progress, this.#now, reason, this.#costsOf(job)),
+    );
     this.#running?.delete(job);
     job.recount();
     this.enqueue(job);
@@ -278,7 +286,7 @@ export class Jobs {
     this.dequeue(job);
     if (job.state === "running") {
       this.#running?.delete(job);
-      job.progress = stopped(job.progress, this.#now, "end", this.#costs);
+      job.progress = stopped(job.progress, this.#now, "end", this.#costsOf(job));
     }
     job.state = "ended";
   }
@@ -302,6 +310,10 @@ export class Jobs {
     } finally {
       this.allocator.restore(job.allocations);
     }
+  }
+
+  #costsOf({ input }: JobRecord): Costs {
+    return input.costs ?? this.#costs;
   }
 
   get #now(): number {
@@ -354,9 +366,8 @@ export class Jobs {
     const { progress } = job;
     const before = progress.rate === 0
       ? progress
-      : stopped(progress, this.#now, reason, this.#costs);
-    // A gang whose pods end one by one does not slow down.
-    return started(before, this.#now, pods / job.pods.length, this.#costs);
+      : stopped(progress, this.#now, reason, this.#costsOf(job));
+    return started(before, this.#now, pods / job.requestedCount, this.#costsOf(job));
   }
 
   /** It is positive, so that a job always occupies the moment of its start. */

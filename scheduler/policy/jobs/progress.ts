@@ -1,7 +1,7 @@
 /** The work of a job over its starts and stops, with the costs of checkpoints and restarts. */
 import type { Costs } from "../host.ts";
 
-/** Work is measured as run time with all pods. */
+/** Work is measured as run time with the requested pods. */
 export interface Progress {
   /** Of the last start; null = it never ran. */
   readonly startMillis: number | null;
@@ -67,7 +67,7 @@ export function reachOf(progress: Progress, workMillis: number): number {
 
 /**
  * The time for periodic checkpoints is spread evenly over the run.
- * @param share of its pods that run
+ * @param share its running pods, divided by those that it requests
  */
 export function started(
   before: Progress,
@@ -120,7 +120,12 @@ export function stopped(
   const lastSaved = Math.max(before.savedMillis, periodic);
   const continues = reason === "resize" || reason === "end";
   const saves = !continues && reason !== "failure" && savesOnEviction && done > lastSaved;
-  const isMove = reason === "migrate" || reason === "resize";
+  const { migrationMillis, resizeMillis = migrationMillis, restartMillis } = costs;
+  const delayMillis = reason === "resize"
+    ? resizeMillis
+    : reason === "migrate"
+    ? migrationMillis
+    : restartMillis;
   return {
     startMillis: before.startMillis,
     ranMillis: ranAt(before, nowMillis),
@@ -128,7 +133,6 @@ export function stopped(
     savedMillis: saves ? done : lastSaved,
     worksFromMillis: 0,
     rate: 0,
-    owedMillis: (isMove ? costs.migrationMillis : costs.restartMillis) +
-      (saves ? checkpointMillis : 0),
+    owedMillis: delayMillis + (saves ? checkpointMillis : 0),
   };
 }

@@ -159,6 +159,7 @@ export class Queues {
   /** Changes the rank and the queue of a job, which can be in any state. */
   move(job: JobRecord, { rank, rest }: Omit<Position, "id">, queue: string): void {
     const jobClass = job.jobClass as PendingClass | null;
+    if (rank === job.rank && rest === job.rest && queue === job.queue) return;
     const isMoved = jobClass !== null && queue !== job.queue;
     if (isMoved) this.remove(job);
     else jobClass?.remove(job);

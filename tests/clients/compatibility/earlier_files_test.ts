@@ -28,19 +28,16 @@ import { checkStop, systemTest } from "../../system/tools.ts";
 /** The path of a file of the release. */
 type At = (name: string) => string;
 
-async function simulationsResume(at: At, release: string): Promise<void> {
+async function simulationsResume(at: At): Promise<void> {
   const workload = ["--nodes", at("data/nodes.csv"), "--pods", at("data/pods.csv")];
   for (const [name, ...flags] of [["timed.jsonl"], ["demand.jsonl", "--demand", "110"]]) {
-    // 0.3.0 lacks the metrics of jobs, which need times.
-    const isRepeated = release === "0.2.0" || (release === "0.3.0" && flags.length === 0);
     const simulate = ["simulate", ...workload, ...flags, "--policy", "default,best-fit"];
     const { code, stdout, stderr } = await balsa(...simulate, "--resume", at(name));
     assert.equal(code, 0, stderr);
     assert.doesNotMatch(stdout, /NaN|undefined|failed/);
-    assert.equal(/has runs of an earlier release \(1\)/.test(stderr), isRepeated, stderr);
+    assert.match(stderr, /has runs of other inputs or another release \(1\)/);
     const runs = (await Deno.readTextFile(at(name))).match(/^\{"policy":"default"/gm);
-    assert.equal(runs?.length, isRepeated ? 2 : 1);
-    if (!isRepeated) continue;
+    assert.equal(runs?.length, 2);
     assert.equal(stdout, await balsaOk(...simulate));
   }
 }
@@ -141,7 +138,7 @@ for (const release of RELEASES.slice(1)) {
       withDirectory(async (directory) => {
         await unpackData(`files_${COMMITS[release]}`, directory);
         const at: At = (name) => join(directory, name);
-        await test.step("results to resume", () => simulationsResume(at, release));
+        await test.step("results to resume", () => simulationsResume(at));
         await test.step("a recording and a trace", () =>
           recordingsReplay(at, release === "0.4.0" || release >= "1.2.0" ? 11 : 7));
         await test.step("a snapshot", () =>

@@ -106,7 +106,7 @@ systemTest(
         directory,
         "p.csv",
         "name,cpu_milli,memory_mib,num_gpu,gpu_milli,gpu_spec,creation_time,deletion_time\n" +
-          "a,1000,100,2,1000,,0,300\nb,1000,100,1,500,T4,10,20\nc,1000,100,1,1000,A10,10,20\n",
+          "a,1000,100,2,1000,,0,300\nb,1000,100,1,500,T4,10,20\nc,1000,100,1,1000,A10,10,\n",
       );
       const flags = [
         "--nodes",
@@ -118,6 +118,7 @@ systemTest(
         "--timeout",
         "5s",
         "--pack",
+        "--whole-gpus",
       ];
       const { code, out, runs: [{ metrics }], stderr } = await benchmark(directory, ...flags);
       assert.equal(code, 0, stderr);

@@ -140,7 +140,7 @@ systemTest(
   [],
   () =>
     withDirectory(async (directory) => {
-      const flags = trace(directory, 0, ["a,4000,0,100", "b,4000,1,21", "huge,9000,2,12"]);
+      const flags = trace(directory, 0, ["a,4000,0,100", "b,4000,1,21", "huge,9000,2,"]);
       const names = ["node_1", "node-2", "Node3"];
       write(
         directory,

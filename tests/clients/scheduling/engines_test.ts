@@ -6,6 +6,7 @@ import assert from "node:assert/strict";
 import { join } from "node:path";
 import { SeededRandom } from "../../../agents/lab/simulation/random.ts";
 import { scaled } from "../../scale.ts";
+import { balsa } from "../../system/cluster.ts";
 import { balsaOk, table } from "../../system/experiments/small_experiment.ts";
 import { withDirectory } from "../../system/store/member_process.ts";
 import { systemTest } from "../../system/tools.ts";
@@ -143,5 +144,84 @@ systemTest(
     withDirectory(async (directory) => {
       const jobs: Job[] = [[0, 500, 3, 2], [10, 1000, 0, 1], [20, 100, 3, 2]];
       assert.equal((await assertOneAnswer(directory, [1, 1, 1], jobs)).preemptions, 0);
+    }),
+);
+
+for (let seed = 1; seed <= scaled(10); seed++) {
+  systemTest(
+    `simulate, experiment run and benchmark agree on a generated table (seed ${seed})`,
+    [],
+    () =>
+      withDirectory(async (directory) => {
+        const random = new SeededRandom(seed);
+        const machines = table("sn,cpu_milli,memory_mib,gpu", 3, (at) => [`n${at}`, 8000, 8192, 4]);
+        // The fractions keep events apart.
+        const rows = table("arrival,duration,time_limit,gpus,priority", 12, (at) => [
+          ...[50 * at, 100 + random.below(900) + (at + 1) / 37, 800 + (at + 1) / 41],
+          ...[1 + random.below(4), random.below(2)],
+        ]);
+        const [nodes, pods] = [
+          write(directory, "n.csv", machines),
+          write(directory, "j.csv", rows),
+        ];
+        const policies = ["fifo", "sjf", "best-fit"];
+        const experiment = JSON.stringify({
+          policies,
+          seeds: 42,
+          workloads: [{ name: "w", nodes, pods }],
+        });
+        const runsOf = async (out: string, ...command: string[]) => {
+          await balsaOk(...command, "--out", join(directory, out));
+          return readRows(join(directory, out, "tables/runs.csv"));
+        };
+        const files = ["--nodes", nodes, "--pods", pods];
+        const simulated = await runsOf("s", "simulate", ...files, `--policy=${policies}`);
+        const repeated = await runsOf(
+          "e",
+          "experiment",
+          "run",
+          write(directory, "e.yaml", experiment),
+        );
+        const { runs, stderr } = await benchmark(
+          directory,
+          ...files,
+          "--time=virtual",
+          "--scheduler=fifo,sjf",
+        );
+        assert.equal(runs.length, 2, stderr);
+        for (const name of [...METRICS, "makespan_seconds", "slowdown_mean"]) {
+          assert.deepEqual(repeated.map((it) => it[name]), simulated.map((it) => it[name]), name);
+          for (const [at, { metrics }] of runs.entries()) {
+            const message = `${name} of ${policies[at]}: ${metrics[name]}, ${simulated[at][name]}`;
+            assert(Math.abs(metrics[name] - parseFloat(simulated[at][name])) < 0.01, message);
+          }
+        }
+      }),
+  );
+}
+
+systemTest(
+  "input that a command would not use is rejected by name",
+  [],
+  () =>
+    withDirectory(async (directory) => {
+      const files = [
+        ...["--nodes", write(directory, "n.csv", "sn,cpu_milli,memory_mib,gpu\nn,1000,1,1")],
+        ...["--pods", write(directory, "j.csv", "arrival,duration,gpus\n0,100,0.5")],
+      ];
+      const virtual = ["benchmark", "--time=virtual", "--out", directory];
+      const cases = [
+        [
+          ["simulate", "--sample=1", "--machines=4", "--duration=1s"],
+          /--sample [^]*--machines [^]*--duration /,
+        ],
+        [virtual, /job-1 requests a share of a GPU[^]*--whole-gpus/],
+        [[...virtual, "--whole-gpus", "--scheduler=srtf"], /srtf decides by run times/],
+      ] as const;
+      for (const [command, message] of cases) {
+        const { code, stderr } = await balsa(...command, ...files);
+        assert.notEqual(code, 0);
+        assert.match(stderr, message);
+      }
     }),
 );

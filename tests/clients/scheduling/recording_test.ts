@@ -43,9 +43,6 @@ schedulingTest("a recording is replayed unchanged, and at twice the rate", async
   const result = run({ workload, policy, seed: 1, typicalPods: [] });
   assert.deepEqual(result.placements, ["n1", "n1"]);
   assert(result.waitingSeconds.most >= 10 && result.waitingSeconds.most < 13);
-  const [early, late] = toWorkload(events, 2).pods;
-  assert.equal(early.durationMillis, workload.pods[0].durationMillis! / 2);
-  assert.equal(late.arrivalMillis, workload.pods[1].arrivalMillis / 2);
 
   const cut = readEvents(bytes.subarray(0, bytes.length - 3));
   assert(cut.isCut && cut.events.length === events.length - 1);

@@ -95,6 +95,7 @@ class Job:
         self.id, self.name, self.tenant = record["id"], record["name"], record["tenant"]
         self.priority, self.labels = record["priority"], record["labels"]
         self.pods, self.min_pods = record["pods"], record["minPods"]
+        self.max_pods = record["maxPods"]
         self._demands = record
         self.__dict__.pop("requests", None)
         self.__dict__.pop("pod_requests", None)

@@ -205,6 +205,7 @@ export class ClusterCalls {
       labels: job.labels,
       pods: job.pods,
       minPods: job.minPods,
+      maxPods: job.maxPods,
       requests: job.requests,
       podRequests: job.podRequests,
       arrivalMillis: job.arrivalMillis,

@@ -49,6 +49,7 @@ export function compareSeries(
       const { effect, estimate: range, pValue } = differ(
         values[0].slice(0, pairs),
         own.slice(0, pairs),
+        { asRatio: true },
       );
       if (range.low === 0 && range.high === 0) return cell;
       const isBetter = range.mean > 0 === (metric.better === "higher");
@@ -99,7 +100,7 @@ export function comparisonTable(
   const tests = all.length < 2
     ? ""
     : ` Against ${all[0].label}: better, worse, or n.s. for no significant difference ` +
-      "(paired t-tests, Holm's correction, 5 %).";
+      "(paired t-tests of the ratios, Holm's correction, 5 %).";
   return {
     caption: `Workload ${workload}. ` +
       (repeats < 2

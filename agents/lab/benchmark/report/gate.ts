@@ -1,6 +1,6 @@
 /** PURE. The checks with which a benchmark fails in CI: validity, thresholds and regressions. */
 import { closest } from "../../../../store/base/flags/flag_table.ts";
-import { ALPHA, studentTail } from "../../simulation/analysis/significance.ts";
+import { ALPHA, logarithmOf, studentTail } from "../../simulation/analysis/significance.ts";
 import { deviationOf, meanOf } from "../../simulation/statistics.ts";
 import { improvesWithWaste, type Metric, metricsOf } from "./metrics.ts";
 import { faultOf, type Results, type Series, seriesOf } from "./results.ts";
@@ -126,7 +126,10 @@ function checkChange(
     return { outcome: "undecided", text: `${name} includes repeated work; set another --metric` };
   }
   if (loss <= tolerance * Math.abs(reference)) return { outcome: "passed", text };
-  if (oneSidedPValueOf(now, before) <= ALPHA) return { outcome: "failed", text };
+  const [a, b] = [now, before].map((it) =>
+    Math.min(...now, ...before) > 0 ? it.map(logarithmOf) : it
+  );
+  if (oneSidedPValueOf(a, b) <= ALPHA) return { outcome: "failed", text };
   return { outcome: "undecided", text: `${text}, but the runs vary too much; raise --repeat` };
 }
 

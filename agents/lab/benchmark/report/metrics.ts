@@ -45,7 +45,7 @@ export function waitedMicrosOf(pod: PodTimes): number {
 /** Of microseconds. */
 export function latencyOf(run: Measurements): Spread {
   if (!latencies.has(run)) {
-    latencies.set(run, spreadOf(run.pods.map(waitedMicrosOf)));
+    latencies.set(run, spreadOf(run.pods.filter(({ isOlder }) => !isOlder).map(waitedMicrosOf)));
   }
   return latencies.get(run)!;
 }

@@ -4,6 +4,7 @@ import { existsSync } from "node:fs";
 import { join } from "node:path";
 import fc from "fast-check";
 import { ownFile } from "../../../../tests/support/own_tables.ts";
+import { SeededRandom } from "../../simulation/random.ts";
 import { writeFile } from "../../simulation/report/write_results.ts";
 import { chooseGate, type GateFlags } from "../choose_gate.ts";
 import { rotated } from "../command.ts";
@@ -11,11 +12,12 @@ import type { Measurements, Usage } from "../measurements.ts";
 import { BALSA } from "../profiles/built_in.ts";
 import { parseProfile } from "../profiles/profile.ts";
 import { keepEarlierReport, parseSaved } from "../saved_results.ts";
+import { compareSeries } from "./comparison.ts";
 import { ratesOf } from "./figures.ts";
 import { evaluateGate } from "./gate.ts";
-import { describeRun } from "./metrics.ts";
+import { describeRun, type Metric } from "./metrics.ts";
 import { reportOf } from "./report.ts";
-import { METHOD, type Results, type Run } from "./results.ts";
+import { METHOD, type Results, type Run, seriesOf } from "./results.ts";
 import { warningsOf } from "./warnings.ts";
 
 /** 100 pods, all created at the start, and bound at even intervals. */
@@ -129,8 +131,50 @@ Deno.test("an invalid or incomplete schedule gets no verdict, and is marked in f
 });
 
 Deno.test("a large difference that is not significant has a number of runs", () => {
-  const { summary } = reportOf(resultsOf({ a: runsOf(1, 1.2, 1.1), b: runsOf(2, 3, 2.4) }));
-  assert.match(summary, /latency mean.* n\.s\.\n.*--repeat 4 would decide 3 of/s);
+  const { summary } = reportOf(resultsOf({ a: runsOf(1, 1.2, 1.1), b: runsOf(2, 3.6, 2.4) }));
+  assert.match(summary, /latency mean.* n\.s\.\n.*--repeat \d would decide 3 of/s);
+});
+
+/** @returns the verdicts on the second of two schedulers, for each metric and run */
+function verdictsOf(a: readonly number[][], b: readonly number[][]): (string | undefined)[] {
+  const [first, second] = seriesOf(resultsOf({ a: runsOf(1, 1, 1), b: runsOf(1, 1, 1) }), "A/b");
+  const metrics = a.map((_, at): Metric => ({
+    ...{ name: `m${at}`, title: "", better: "lower", definition: "" },
+    of: (run) => a[at][first.runs.indexOf(run)] ?? b[at][second.runs.indexOf(run)],
+  }));
+  return compareSeries([first, second], metrics).map(({ cells }) => cells[1].verdict);
+}
+
+Deno.test("three runs decide between 87 and 3,104 microseconds, in a family of ten metrics", () => {
+  const others = Array(9).fill([100, 110, 90]);
+  const verdicts = verdictsOf([...others, [80, 87, 94]], [...others.map((it) => it.toReversed()), [
+    2500,
+    3104,
+    3708,
+  ]]);
+  assert.equal(verdicts.at(-1), "worse");
+});
+
+Deno.test("equal schedulers get a verdict in at most 5 % of the benchmarks, under any noise", () => {
+  const random = new SeededRandom(1);
+  const uniform = () => (random.next() + 0.5) / 2 ** 32;
+  const normal = () => Math.sqrt(-2 * Math.log(uniform())) * Math.cos(2 * Math.PI * uniform());
+  const noises = {
+    additive: () => 1000 + 100 * normal(),
+    multiplicative: () => 1000 * Math.exp(0.5 * normal()),
+    outliers: () => (1000 + 20 * normal()) * (uniform() < 0.1 ? 5 : 1),
+  };
+  const trials = 1000;
+  for (const [name, draw] of Object.entries(noises)) {
+    const sample = () => Array.from({ length: 6 }, () => [draw(), draw(), draw()]);
+    const all = Array.from({ length: trials }, () => verdictsOf(sample(), sample()));
+    // The first metric is one family, and the others are a second.
+    for (const family of [all.map((it) => it.slice(0, 1)), all.map((it) => it.slice(1))]) {
+      const alarms = family.filter((it) => it.some((verdict) => verdict !== "same")).length;
+      const limit = 0.05 * trials + 3 * Math.sqrt(0.05 * 0.95 * trials);
+      assert(alarms <= limit && alarms > 0, `${name}: ${alarms} of ${trials}`);
+    }
+  }
 });
 
 Deno.test("each round begins with the next scheduler", () => {

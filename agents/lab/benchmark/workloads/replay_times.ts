@@ -81,6 +81,7 @@ export class ReplayTimes {
       pods: Array.from(this.#nodes, ([at, node]): PodTimes => ({
         ...{ name: pods[at].name, node, waitedMicros: micros(waitedMillis[at]) },
         ...{ createdMicros: since(arrivalMillis[at]), boundMicros: since(startMillis[at]) },
+        ...pods[at].firstNode !== undefined && { isOlder: true },
         ...!Number.isNaN(endMillis[at]) && { endedMicros: since(endMillis[at]) },
       })).sort((a, b) => a.boundMicros - b.boundMicros),
       preemptions: this.preemptions,

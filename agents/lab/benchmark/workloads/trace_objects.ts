@@ -146,7 +146,7 @@ export function assumptionsOf(trace: Trace): string[] {
       ),
     ),
     ...counted(
-      "are of elastic jobs, which run only with all their pods",
+      "are of elastic jobs, which run only with all the pods that they request",
       pods.filter(({ minPods }) => minPods !== undefined).length,
     ),
     ...[...nodeNamesOf(trace)].some(([name, own]) => name !== own)

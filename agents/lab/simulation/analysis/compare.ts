@@ -2,16 +2,24 @@
  * Compares policies with the first one. Runs of one seed have the same workload, so they are
  * compared in pairs, which cancels the variation between seeds.
  */
-import { appliesTo, type Figure, figuresOf, ignoredPods, isRated, problemOf } from "./figures.ts";
+import {
+  appliesTo,
+  type Figure,
+  figuresOf,
+  ignoredPods,
+  isComparedAsRatio,
+  isRated,
+  problemOf,
+} from "./figures.ts";
 import type { RunResult } from "../run.ts";
-import { ALPHA, holm, pValueOf } from "./significance.ts";
+import { ALPHA, holm, logarithmOf, pValueOf } from "./significance.ts";
 import { deviationOf, type Estimate, estimate, meanOf } from "../statistics.ts";
 
 export interface Difference {
   /** Difference from the first policy, estimated over the seeds. */
   readonly estimate: Estimate;
   /**
-   * The mean difference in standard deviations (Cohen's d of pairs); null = every seed shows the same
+   * The mean of the tested differences in standard deviations (Cohen's d of pairs); null = every seed shows the same
    * difference, apart from rounding.
    */
   readonly effect: number | null;
@@ -100,7 +108,10 @@ function compareOne(runs: readonly RunResult[], all: readonly Figure[]): Compari
         estimates: [first, ...others].map((values) => values && estimate(values)),
         differences: others.map((values, at) => {
           if (first === null || values === null) return null;
-          const difference = differ(first, values, !isSampled);
+          const difference = differ(first, values, {
+            isOneWorkload: !isSampled,
+            asRatio: isComparedAsRatio(figure),
+          });
           if (!isRated(figure, runs)) return { ...difference, isUnrated: true };
           const gain = difference.estimate.mean * (figure.better === "higher" ? 1 : -1);
           const more = ignored[at + 1] - ignored[0];
@@ -129,26 +140,35 @@ const ROUNDING = 1e-9;
 /** Half of the last digit, by the number of decimals. */
 const PRECISIONS = [0.5, 0.05, 0.005, 0.0005];
 
-/**
- * @param isOneWorkload true if the pairs are the seeds of one workload, and so can be copies
- * @returns the difference without a verdict
- */
+interface Pairing {
+  /** True if the pairs are the seeds of one workload, and so can be copies. */
+  readonly isOneWorkload?: boolean;
+  /** True if the test is on the logarithms, provided that all values are above 0. */
+  readonly asRatio?: boolean;
+}
+
+/** @returns the difference without a verdict */
 export function differ(
   first: readonly number[],
   values: readonly number[],
-  isOneWorkload = false,
+  { isOneWorkload = false, asRatio = false }: Pairing = {},
 ): Difference {
   const differences = values.map((value, at) => value - first[at]);
   const range = estimate(differences);
   const size = Math.max(...values.map(Math.abs), ...first.map(Math.abs));
-  const deviation = deviationOf(differences);
-  const isVisible = Math.abs(range.mean) >= PRECISIONS[digitsOf(size)];
+  const hasRatios = asRatio && Math.min(...values, ...first) > 0;
+  const tested = hasRatios
+    ? values.map((value, at) => logarithmOf(value / first[at]))
+    : differences;
+  const [mean, deviation] = [meanOf(tested), deviationOf(tested)];
+  // A verdict must agree with the means that the table shows.
+  const isVisible = Math.abs(range.mean) >= PRECISIONS[digitsOf(size)] && mean * range.mean > 0;
   const isUntested = isOneWorkload && isVisible && values.length > 1 &&
     [first, values].every((own) => deviationOf(own) <= size * ROUNDING);
   return {
     estimate: range,
-    effect: deviation <= size * ROUNDING ? null : range.mean / deviation,
-    pValue: isVisible && !isUntested ? pValueOf(differences) : 1,
+    effect: deviation <= (hasRatios ? 1 : size) * ROUNDING ? null : mean / deviation,
+    pValue: isVisible && !isUntested ? pValueOf(tested) : 1,
     ...isUntested && { isUntested },
     adjustedPValue: 1,
     verdict: "same",

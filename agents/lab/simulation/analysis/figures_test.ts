@@ -18,7 +18,7 @@ c,64000,200,2,T4
 //   spot  0..1 on c, evicted by q; 3..5 on c
 //   q     1..3 on c
 //   r     2..4 on b, without GPU
-//   huge  never fits
+//   vast  never fits
 // so there are four states:
 //   hours  a  b  c     CPUs  MiB  GPUs
 //   0..1   p  -  spot  24    60   2.5
@@ -31,7 +31,7 @@ p,16000,20,1,500,0,14400,
 spot,8000,40,2,1000,0,7200,yes
 q,48000,100,2,1000,3600,10800,
 r,24000,40,0,0,7200,14400,
-huge,8000,10,4,1000,7200,10800,
+vast,8000,10,4,1000,7200,10800,
 `;
 
 // Each of the five pods is typical, with a share of 1/5. Free GPUs, times the pods that can't use them:
@@ -144,7 +144,7 @@ Deno.test("with a demand, metrics are those of the final state", async () => {
   const trace = await read(PODS);
   const pods = trace.pods.map((pod, at) => ({ ...pod, arrivalMillis: at, durationMillis: null }));
   const result = firstFit({ ...trace, pods, isUntimed: true });
-  // The state of hour 2..3; spot and huge stay pending.
+  // The state of hour 2..3; spot and vast stay pending.
   assertClose(metricsOf(result), {
     gpu_allocated_percent: 100 * 2.5 / 4,
     gpu_fragmented_percent: 100 * FRAGMENTED[2] / 4,

@@ -37,7 +37,10 @@ export interface Distribution {
 
 export interface JobResult {
   readonly count: number;
+  /** Those in the distributions: a job that had its node before the run is in none. */
   readonly ended: number;
+  /** Jobs with a duration that were neither ended, rejected nor deleted; absent = none. */
+  readonly unfinished?: number;
   readonly waitingSeconds: Distribution;
   readonly completionSeconds: Distribution;
   readonly slowdown: Distribution;
@@ -55,26 +58,33 @@ export interface JobResult {
 /** Shorter jobs count as this long, so that they don't dominate the mean slowdown. */
 export const SHORT_JOB_SECONDS = 10;
 
-type JobMember = Pick<SimulatedPod, "gang" | "tenant" | "durationMillis">;
+type JobMember = Pick<SimulatedPod, "gang" | "tenant" | "durationMillis" | "firstNode">;
 
+/** @param hasLeft true for a pod that was rejected or deleted */
 export function jobResultOf(
   pods: readonly JobMember[],
   columns: PodColumns,
   others: Pick<JobResult, "lostGpuHours" | "lostCpuHours" | "timeline">,
+  hasLeft: (at: number) => boolean = () => false,
 ): JobResult {
   const { count, firstPod, arrival, end, waited, duration } = byJob(pods, columns);
   const [waiting, completion, slowdown] = [0, 1, 2].map(() => new Float64Array(count));
   const tenants = new Map<string, { sum: number; count: number }>();
-  let [ended, firstMillis, lastMillis] = [0, Infinity, -Infinity];
+  let [ended, unfinished, firstMillis, lastMillis] = [0, 0, Infinity, -Infinity];
   for (const millis of columns.arrivalMillis) if (millis < firstMillis) firstMillis = millis;
   for (let job = 0; job < count; job++) {
-    if (Number.isNaN(end[job])) continue;
+    const first = pods[firstPod[job]];
+    if (Number.isNaN(end[job])) {
+      if (first.durationMillis !== null && !hasLeft(firstPod[job])) unfinished++;
+      continue;
+    }
     lastMillis = Math.max(lastMillis, end[job]);
+    if (first.firstNode !== undefined) continue;
     waiting[ended] = waited[job] / 1000;
     completion[ended] = (end[job] - arrival[job]) / 1000;
     const seconds = Math.max(duration[job] / 1000, SHORT_JOB_SECONDS);
     slowdown[ended] = Math.max(1, completion[ended] / seconds);
-    const { tenant: name = "" } = pods[firstPod[job]];
+    const { tenant: name = "" } = first;
     const tenant = tenants.get(name) ?? tenants.set(name, { sum: 0, count: 0 }).get(name)!;
     tenant.sum += slowdown[ended++];
     tenant.count++;
@@ -83,6 +93,7 @@ export function jobResultOf(
   return {
     count,
     ended,
+    ...unfinished > 0 && { unfinished },
     fairness: jainIndex(tenants.size > 1 ? ofTenants : slowdown.subarray(0, ended)),
     waitingSeconds: distributionOf(waiting.subarray(0, ended)),
     completionSeconds: distributionOf(completion.subarray(0, ended)),

@@ -2,10 +2,16 @@
  * PURE. Tests of significance. They use only operations that IEEE 754 rounds exactly, so that
  * reports are identical on all platforms.
  */
+import { log } from "../../../../scheduler/mod.ts";
 import { deviationOf, meanOf } from "../statistics.ts";
 
 /** Error rate of a whole family of comparisons. */
 export const ALPHA = 0.05;
+
+/** @param x finite, above 0 */
+export function logarithmOf(x: number): number {
+  return x >= 1 ? log(x) : -log(1 / x);
+}
 
 /** @returns the two-sided p-value of the paired t-test; 1 for a single difference */
 export function pValueOf(differences: readonly number[]): number {

@@ -3,6 +3,7 @@ import type { KubeObject } from "../../../api/meta.ts";
 import { nodes, resources } from "../../../api/resources.ts";
 import type { ListingClient } from "../../explain/cluster.ts";
 import { StartupError } from "../../../machine/startup_error.ts";
+import { checkSkipped } from "../describe_skipped.ts";
 import { AFTER } from "../engine/dependencies.ts";
 import {
   emptyWorkload,
@@ -29,8 +30,11 @@ export async function loadObjects(source: WorkloadSource): Promise<LoadedObjects
   const loaded = await load(source);
   const { workload, objects, skipped } = loaded;
   const isEmpty = workload.nodes.length + (workload.nodeChanges?.length ?? 0) === 0;
-  if (!isEmpty && objects.length > 0) return loaded;
-  throw emptyWorkload(source, isEmpty ? "nodes" : "pods", skipped);
+  if (isEmpty || objects.length === 0) {
+    throw emptyWorkload(source, isEmpty ? "nodes" : "pods", skipped);
+  }
+  checkSkipped(skipped);
+  return loaded;
 }
 
 async function load(source: WorkloadSource): Promise<LoadedObjects> {
@@ -64,15 +68,15 @@ export function fromObjects(found: readonly ManifestObject[]): LoadedObjects {
   const skipped: SkippedRow[] = [];
   const objects = toTimeline(
     found.map(({ object }) => object),
-    (object, reason) => void skipped.push({ ...placeOf.get(object)!, reason }),
+    (object, reason, isExpected) =>
+      void skipped.push({ ...placeOf.get(object)!, reason, ...isExpected && { isExpected } }),
   );
   const { skipped: _skipped, ...workload } = toWorkload(
     found.map((it) => ({ ...it, object: asOneJob(it.object) })),
     true,
   );
   if (!found.some(({ object }) => hasDependencies(object))) return { workload, objects, skipped };
-  const assumptions = [...workload.assumptions ?? [], `${AFTER} is ignored with controllers`];
-  return { workload: { ...workload, assumptions }, objects, skipped };
+  throw new StartupError(`no controller reads ${AFTER}; remove it, or omit --with-controllers`);
 }
 
 function hasDependencies(object: KubeObject): boolean {

@@ -6,6 +6,7 @@ import type { Pod } from "../../../api/types.ts";
 import { encodeSpec, isEvicted, isFinished } from "../../../kube_scheduler/encode.ts";
 import { gpuDemandIn } from "../../../../scheduler/mod.ts";
 import { type JobResult, jobResultOf } from "../analysis/job_results.ts";
+import { runMillisOf } from "../traces/need_of_controllers.ts";
 
 /** The part of a history that a replacement continues. NaN = it has not happened. */
 interface Times {
@@ -19,7 +20,7 @@ interface Times {
   endMillis: number;
   /** From the arrival to the binding, and from each preemption to the next binding. */
   waitedMillis: number;
-  /** Of the run that completed. */
+  /** Of the run that completed; before that, the expected one. null = it never ends, or was deleted. */
   durationMillis: number | null;
 }
 
@@ -126,15 +127,24 @@ export class PodHistory {
   forget(uid: string): boolean {
     const past = this.#pods.get(uid);
     if (past?.boundMillis === null) this.unplaced--;
+    if (past && !past.isEvicted && Number.isNaN(past.times.endMillis)) {
+      past.times.durationMillis = null;
+    }
     this.#pods.delete(uid);
     return past?.isOver === false;
   }
 
   #arrive(pod: Pod, nowMillis: number): Times {
+    const restarts = (pod.spec.restartPolicy ?? "Always") === "Always";
     this.#times.push({
       ...{ gang: this.#gangOf(pod), tenant: pod.metadata.namespace },
       ...{ arrivalMillis: nowMillis, pendingMillis: nowMillis },
-      ...{ startMillis: NaN, endMillis: NaN, waitedMillis: NaN, durationMillis: null },
+      ...{
+        startMillis: NaN,
+        endMillis: NaN,
+        waitedMillis: NaN,
+        durationMillis: restarts ? null : runMillisOf(pod),
+      },
     });
     return this.#times.at(-1)!;
   }

@@ -12,6 +12,7 @@ import { isFinished as isFinishedJob } from "../../../controller_manager/batch/j
 import { isFinished } from "../../../kube_scheduler/encode.ts";
 import type { Job, Pod } from "../../../api/types.ts";
 import { builtInKindOf } from "../../sources/built_in_kind.ts";
+import { needOfControllers } from "../traces/need_of_controllers.ts";
 import { readTimes } from "../traces/times.ts";
 
 /** An object to apply: it is created, or updated if it exists. */
@@ -58,7 +59,7 @@ export function resourceOf({ apiVersion = "", kind = "" }: KubeObject): Resource
  */
 export function toTimeline(
   objects: readonly KubeObject[],
-  skip: (object: KubeObject, reason: string) => void,
+  skip: (object: KubeObject, reason: string, isExpected?: boolean) => void,
 ): TimedObject[] {
   const known = new Set(objects.map(({ kind, metadata }) => nameOf(kind, metadata)));
   const isRecreated = ({ metadata }: KubeObject) =>
@@ -69,8 +70,17 @@ export function toTimeline(
   for (const object of objects) {
     const { kind } = object;
     if (builtInKindOf(object) === "Node" || isRecreated(object) || isOver(object)) continue;
-    if (!TAKEN.has(kind ?? "")) {
-      skip(object, `a ${kind ?? "document without kind"} has no part in scheduling`);
+    if (builtInKindOf(object) === "" && needOfControllers(object) !== "") {
+      const isInDump = objects.some((it) =>
+        it.metadata?.ownerReferences?.some((owner) => owner.kind === kind)
+      );
+      skip(object, `${kind} ${object.metadata?.name} ${needOfControllers(object)}`, isInDump);
+    } else if (!TAKEN.has(kind ?? "")) {
+      skip(
+        object,
+        `a ${kind ?? "document without kind"} has no part in scheduling`,
+        kind !== undefined,
+      );
     } else if (resourceOf(object) === undefined) {
       skip(object, `${kind} of ${object.apiVersion} is unknown`);
     } else {

@@ -103,9 +103,12 @@ Deno.test("a quota admits a tenant's jobs in order, and does not count spot jobs
     ]),
     "Tenant;GPUs\r\na;3\r\na;4\r\nc;1\r\n",
   );
-  assert.deepEqual(trace.reasons, ["tenant a already has a quota", "no pod belongs to tenant c"]);
+  assert.deepEqual(trace.reasons, [
+    "tenant a already has a quota",
+    "no pod belongs to tenant c; correct its name, or delete the row",
+  ]);
   const { placements, waitingSeconds } = runWith(trace);
-  assert.deepEqual(placements, ["", "2", "2", "2", "2", "2", "2"]);
+  assert.deepEqual(placements, ["2", "", "2", "2", "2", "2", "2"]);
   assert.equal(waitingSeconds.mean, (90 + 90 + 80) / 6);
 });
 

@@ -1,6 +1,7 @@
 /** Measures a cluster in virtual time, as time-weighted means. */
-import { GPU_MILLI, powerOf, type Scheduler } from "../../../../scheduler/mod.ts";
+import { GPU_MILLI, powerOf, type Scheduler, wattsOf } from "../../../../scheduler/mod.ts";
 import type { GpuSampler } from "./gpu_samples.ts";
+import { everyNode, type Workload } from "../workload.ts";
 
 /** Averages over time; fractions are 0..1. */
 export interface ClusterMeans {
@@ -27,6 +28,13 @@ const ZERO: ClusterMeans = {
   imbalance: 0,
   powerWatts: 0,
 };
+
+/** False if the energy of a run would rest on a guess. */
+export function hasKnownPower(workload: Workload): boolean {
+  return everyNode(workload).every(({ gpus }) =>
+    gpus === undefined || wattsOf(gpus.model) !== null
+  );
+}
 
 export class ClusterMeter {
   /** Nodes that draw no power; call `reset` after a change. */

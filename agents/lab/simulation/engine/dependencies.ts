@@ -8,9 +8,9 @@ import type { SimulatedPod, Workload } from "../workload.ts";
 /** On a pod or a pod template, as the column `after` of a table. */
 export const AFTER = "balsa.dev/after";
 
-/** @param text names with `|`, commas or spaces between them */
+/** @param text names with `|`, commas, semicolons or spaces between them */
 export function parseAfter(text: string): string[] | undefined {
-  return text === "" ? undefined : text.match(/[^|,\s]+/g) ?? undefined;
+  return text === "" ? undefined : text.match(/[^|,;\s]+/g) ?? undefined;
 }
 
 interface Predecessor {
@@ -57,10 +57,18 @@ export class Dependencies {
     return --this.#missing[at] === 0;
   }
 
-  /** @returns the pods that arrive now */
-  end(at: number): number[] {
-    return this.#predecessorsWith(at).filter((it) => --it.left === 0)
-      .flatMap(({ followers }) => followers.filter((follower) => this.reach(follower)));
+  /**
+   * @param think called for a pod with a think time; call `reach` when that has passed
+   * @returns the pods that arrive now
+   */
+  end(at: number, think?: (follower: number, millis: number) => void): number[] {
+    const released = this.#predecessorsWith(at).filter((it) => --it.left === 0);
+    return released.flatMap(({ followers }) => followers).filter((follower) => {
+      const { thinkMillis } = this.#pods[follower];
+      if (!thinkMillis || think === undefined) return this.reach(follower);
+      think(follower, thinkMillis);
+      return false;
+    });
   }
 
   #predecessorsWith(at: number): Predecessor[] {
@@ -68,8 +76,11 @@ export class Dependencies {
   }
 }
 
-/** @returns the workload, with a note on unknown names. Errors: throws StartupError for a cycle. */
-export function checkDependencies(workload: Workload): Workload {
+/**
+ * @param isExcerpt true if the workload can lack pods that others name; they get a note then
+ * Errors: throws StartupError for a cycle or an unknown name.
+ */
+export function checkDependencies(workload: Workload, isExcerpt = false): Workload {
   const { pods, assumptions = [] } = workload;
   const dependencies = Dependencies.of(pods);
   if (dependencies === null) return workload;
@@ -91,6 +102,12 @@ export function checkDependencies(workload: Workload): Workload {
   }
   const { unknown } = dependencies;
   if (unknown.length === 0) return workload;
+  if (!isExcerpt) {
+    const { name } = pods.find(({ after }) => after?.includes(unknown[0]))!;
+    throw new StartupError(
+      `pod ${name} is to start after ${unknown[0]}, but nothing has that name`,
+    );
+  }
   const note = `dependencies on names that are not in the workload (${unknown.length}, such as ` +
     `${unknown[0]}) are ignored`;
   return { ...workload, assumptions: [...assumptions, note] };

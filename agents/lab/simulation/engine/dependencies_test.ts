@@ -29,7 +29,7 @@ const GRAPH = [
 Deno.test("under every policy, a pod arrives after its dependencies and its own time", async () => {
   const workload = await ownWorkload(BIG, GRAPH);
   for (const { name } of POLICIES) {
-    assert.deepEqual(startsOf(runWith(workload, name)), [0, 100, 100, 0, 320, 500], name);
+    assert.deepEqual(startsOf(runWith(workload, name)), [320, 0, 0, 100, 100, 500], name);
   }
 });
 
@@ -45,12 +45,12 @@ Deno.test("copies of a workload keep its dependencies whole", async () => {
   assert.deepEqual(sizes, new Set([6, 12]));
 });
 
-Deno.test("a cycle is rejected; unknown names and pods that never arrive are reported", async () => {
+Deno.test("a cycle and an unknown name are rejected; pods that never arrive are reported", async () => {
   for (const rows of [["a,0,1,,b", "b,0,1,,a"], ["a,0,1,g,b", "b,0,1,g,"]]) {
     await assert.rejects(ownWorkload(BIG, [HEAD, ...rows]), /pod a can never arrive: .* cycle/);
   }
-  const workload = await ownWorkload(BIG, [HEAD, "a,0,,,typo", "b,0,1,,a"]);
-  assert.match(workload.assumptions!.join(), /not in the workload \(1, such as typo\)/);
+  await assert.rejects(ownWorkload(BIG, [HEAD, "a,0,,,typo"]), /after typo, but nothing has that/);
+  const workload = await ownWorkload(BIG, [HEAD, "a,0,,,", "b,0,1,,a"]);
   assert.match(runWith(workload, "fifo").warnings!.join(), /1 pods never arrived/);
 });
 

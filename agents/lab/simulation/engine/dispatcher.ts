@@ -36,6 +36,8 @@ export interface RunState {
 export interface Dispatcher {
   /** The next time for which `schedule` is requested; Infinity = none. */
   readonly wakeMillis: number;
+  /** The number of evictions, with one for all pods of a gang. */
+  readonly evictedJobs: number;
   /** @param job a pod, or all pods of a gang */
   submit(job: readonly number[], nowMillis: number): void;
   /** A pod with `lifeMillis` can end while it is pending. */

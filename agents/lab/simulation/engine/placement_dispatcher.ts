@@ -16,8 +16,11 @@ import {
 import type { PodRow, Progress } from "../../../../scheduler/mod.ts";
 import { type Dispatcher, indexOf, type RunState, uidOf } from "./dispatcher.ts";
 
+const NO_PODS: readonly number[] = [];
+
 export class PlacementDispatcher implements Dispatcher {
   readonly wakeMillis = Infinity;
+  evictedJobs = 0;
   readonly #run: RunState;
   readonly #backlog: Backlog;
   /** null = a stopped pod starts over, without a delay. */
@@ -26,6 +29,8 @@ export class PlacementDispatcher implements Dispatcher {
   /** If false, only the table and the plugins know the pods. */
   #hasUsedQueue = false;
   #starts = 0;
+  /** By the first pod of an elastic job, those that it does not request. They only end with it. */
+  readonly #extras = new Map<number, readonly number[]>();
 
   /** @param hasSpeeds true if `setSpeed` is called */
   constructor(run: RunState, hasSpeeds: boolean) {
@@ -37,14 +42,25 @@ export class PlacementDispatcher implements Dispatcher {
 
   submit(job: readonly number[], nowMillis: number): void {
     const { scheduler, profile, workload } = this.#run;
-    const pods = job.map((at) => this.#run.rowOf(at));
+    const pods = this.#requested(job).map((at) => this.#run.rowOf(at));
     if (!workload.isRecorded) return this.#backlog.add(pods);
     for (const pod of pods) scheduler.setPending(pod, profile.schedulerName, nowMillis);
   }
 
   end(at: number, nowMillis: number): void {
+    if (this.#extras.size > 0 && this.#run.workload.pods[at].isExtra) return;
     this.#remove(at, nowMillis);
     this.#progress.delete(at);
+    for (const extra of this.#extras.get(at) ?? NO_PODS) this.#run.setEnd(extra, nowMillis);
+  }
+
+  #requested(job: readonly number[]): readonly number[] {
+    const count = job.length === 1
+      ? -1
+      : job.findIndex((at) => this.#run.workload.pods[at].isExtra);
+    if (count < 0) return job;
+    this.#extras.set(job[0], job.slice(count));
+    return job.slice(0, count);
   }
 
   nodeChanged(_name: string, lost: readonly PodRow[], nowMillis: number): void {
@@ -187,7 +203,8 @@ export class PlacementDispatcher implements Dispatcher {
   #startOver({ uid }: PodRow, now: number, reason: "evict" | "failure"): void {
     if (this.#run.scheduler.table.pod(uid) === undefined) return;
     const job = this.#run.jobOf(indexOf(uid));
-    for (const at of job) {
+    if (reason === "evict") this.evictedJobs++;
+    for (const at of this.#requested(job)) {
       this.#remove(at, now);
       this.#run.setEnd(at, Infinity);
       this.#run.stop(at, now, reason === "evict", this.#lose(at, now, reason));

@@ -31,6 +31,11 @@ const MILLIS_PER_HOUR = 3_600_000;
 const [ABSENT, PENDING, RUNNING, ENDED, REJECTED] = [0, 1, 2, 3, 4];
 const STATE_NAMES = ["had not arrived", "was pending", "was running", "had ended", "was rejected"];
 
+/** The arrival of a pod that had its node is unknown, and extra pods run only under some policies. */
+function isUncounted({ firstNode, isExtra }: SimulatedPod): boolean {
+  return firstNode !== undefined || isExtra === true;
+}
+
 /** Measures the time during which an elastic job has a running pod. */
 class JobClock {
   #pods = 0;
@@ -60,6 +65,8 @@ export class PodTimes {
   /** For the pods of elastic jobs: their job's clock at `#sinceMillis`. */
   readonly #ranBefore = new Map<number, number>();
   readonly #timeline: TimelineRecorder | null;
+  /** 1 for the pods that no mean counts; null = there are none. */
+  readonly #uncounted: Uint8Array | null;
   /** In the order of the ends. */
   readonly #completionSeconds: number[] = [];
   /** Thousandths times milliseconds. */
@@ -86,7 +93,17 @@ export class PodTimes {
     for (const { gang, minPods } of workload.pods) {
       if (gang !== undefined && minPods !== undefined) this.#clocks.set(gang, new JobClock());
     }
+    this.#uncounted = workload.pods.some(isUncounted)
+      ? Uint8Array.from(workload.pods, (it) => Number(isUncounted(it)))
+      : null;
     this.#timeline = workload.isUntimed ? null : new TimelineRecorder(workload);
+  }
+
+  /** The pending pods that their jobs don't request. */
+  get pendingExtras(): number {
+    if (this.#uncounted === null) return 0;
+    return this.#workload.pods.filter((it, at) => it.isExtra && this.#states[at] === PENDING)
+      .length;
   }
 
   arrive(at: number, nowMillis: number): void {
@@ -124,7 +141,9 @@ export class PodTimes {
     const isSpare = this.#states[at] === PENDING && this.#workload.pods[at].minPods !== undefined;
     this.#change(at, this.#states[at] === RUNNING || isSpare, ENDED, nowMillis, "ended");
     this.#columns.endMillis[at] = nowMillis;
-    this.#completionSeconds.push((nowMillis - this.#columns.arrivalMillis[at]) / 1000);
+    if (this.#uncounted?.[at] !== 1) {
+      this.#completionSeconds.push((nowMillis - this.#columns.arrivalMillis[at]) / 1000);
+    }
     this.#timeline?.stop(at, nowMillis);
   }
 
@@ -207,7 +226,7 @@ export class PodTimes {
       lostGpuHours: this.#lostGpuHours(),
       lostCpuHours: this.#lostCpu / 1000 / MILLIS_PER_HOUR,
       timeline: this.#timeline.result(),
-    });
+    }, (at) => this.#states[at] === REJECTED || this.#states[at] === ENDED);
     return {
       waitingSeconds: spreadOf(this.#waitingSeconds(() => true)),
       completionSeconds: spreadOf(this.#completionSeconds),
@@ -224,7 +243,8 @@ export class PodTimes {
   #waitingSeconds(isCounted: (pod: SimulatedPod) => boolean): number[] {
     const seconds: number[] = [];
     this.#columns.waitedMillis.forEach((millis, at) => {
-      if (!Number.isNaN(millis) && isCounted(this.#workload.pods[at])) seconds.push(millis / 1000);
+      if (Number.isNaN(millis) || this.#uncounted?.[at] === 1) return;
+      if (isCounted(this.#workload.pods[at])) seconds.push(millis / 1000);
     });
     return seconds;
   }

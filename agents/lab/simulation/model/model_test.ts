@@ -156,7 +156,7 @@ Deno.test("a node that is off takes no pods and no power, until it has booted", 
   const result = await simulate(workload, AUTOSCALER, `bootMillis: 60_000, ${hours}`);
   assert.deepEqual(endsOf(result), [100, 1160]);
   assert.equal(result.metrics!.on.value, 260);
-  assert.equal(Math.round(result.energyKwh * 3_600_000), 200 * 120 + 60 * 15);
+  assert.equal(Math.round(result.energyKwh! * 3_600_000), 200 * 120 + 60 * 15);
   assert.equal((await simulate(workload, "fifo", hours)).metrics!.on.value, 1100);
 });
 

@@ -1,7 +1,7 @@
 /** PURE. Jobs and nodes as a model sees them. */
 import { capacityOf, gpuOfferIn, type NodeRow } from "../../../../scheduler/mod.ts";
 import { requestsOf, requestsOfAll } from "../../../../scheduler/mod.ts";
-import type { SimulatedPod, Workload } from "../workload.ts";
+import { requestedPods, type SimulatedPod, type Workload } from "../workload.ts";
 import type { LimitedSpeed, ModelJob, ModelNode, RunningJob } from "./workload_model.ts";
 
 /** A gang's name, or the index of a pod that is in none. */
@@ -13,13 +13,15 @@ export function jobKeyOf({ pods }: Workload, at: number): JobKey {
 
 export function modelJobOf(pods: readonly SimulatedPod[]): ModelJob {
   const [{ name, gang, tenant, spec, labels }] = pods;
+  const requested = requestedPods(pods);
   return {
     name: gang ?? name,
     tenant: tenant ?? spec.namespace,
     priority: spec.priority,
     labels: { ...spec.labels, ...labels },
-    pods: pods.length,
-    requests: requestsOfAll(pods.map((template) => ({ template }))),
+    pods: requested.length,
+    maxPods: pods.length,
+    requests: requestsOfAll(requested.map((template) => ({ template }))),
     podRequests: requestsOf(spec),
     durationMillis: pods.reduce((most, it) => Math.max(most, it.durationMillis ?? Infinity), 0),
   };

@@ -11,6 +11,7 @@ export interface ModelJob {
   readonly priority: number;
   readonly labels: Labels;
   readonly pods: number;
+  readonly maxPods: number;
   readonly requests: Amounts;
   readonly podRequests: Amounts;
   /** Its work: the run time at a speed of 1; Infinity = endless. */

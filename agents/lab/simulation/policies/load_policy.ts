@@ -119,7 +119,13 @@ export async function locatePolicy(text: string): Promise<PolicySource> {
     if (parsed.kind !== "ok") {
       throw new StartupError(`--policy ${text}: ${parsed.problems.join("; ")}`);
     }
-    return { kind: "profile", name, profile: parsed.config.profiles?.[0] ?? {}, path: text };
+    const [profile = {}, second] = parsed.config.profiles ?? [];
+    if (second !== undefined) {
+      throw new StartupError(
+        `--policy ${text} has a second profile, ${second.schedulerName}, but a policy schedules all pods; write one file for each profile`,
+      );
+    }
+    return { kind: "profile", name, profile, path: text };
   }
   throw new StartupError(
     `--policy ${text} is neither a file of TypeScript, Python or YAML nor one of ${

@@ -38,10 +38,9 @@ const TREATMENTS: readonly (readonly [string, (life: Life) => unknown])[] = [
   ],
 ];
 
-/** @param speed 2 = all intervals are halved, also the run times of pods */
-export function toWorkload(events: readonly RecordedEvent[], speed = 1): Workload {
+export function toWorkload(events: readonly RecordedEvent[]): Workload {
   const startMillis = events.find((event) => event.kind === "synced")?.atMillis ?? Infinity;
-  const since: Since = (millis) => millis > startMillis ? (millis - startMillis) / speed : 0;
+  const since: Since = (millis) => Math.max(0, millis - startMillis);
   const start = events.find((event) => event.kind === "start");
   const lives = withOpenVolumes(livesOf(events));
   const nodes = nodesOf(events, since);

@@ -60,7 +60,7 @@ function distributionCharts(runs: readonly RunResult[]): NamedChart[] {
     yTitle: "% of jobs",
     isLogarithmic: true,
     lines: [...byPolicy].map(([name, runs]) => ({
-      name,
+      name: name + omittedFrom(runs),
       points: cumulative(runs.map(({ jobs }) => of(jobs!))),
     })),
   });
@@ -70,6 +70,16 @@ function distributionCharts(runs: readonly RunResult[]): NamedChart[] {
     chart("waiting", "Waiting time", seconds, (it) => it.waitingSeconds),
     chart("slowdown", "Slowdown", "", (it) => it.slowdown),
   ];
+}
+
+/** @returns an addition to the name of a policy; "" = its distributions have all its jobs */
+function omittedFrom(runs: readonly RunResult[]): string {
+  const count = runs.reduce(
+    (sum, { jobs, rejectedJobs, rejected = 0 }) =>
+      sum + (jobs!.unfinished ?? 0) + (rejectedJobs ?? rejected),
+    0,
+  );
+  return count === 0 ? "" : ` (without ${count} job${count === 1 ? "" : "s"})`;
 }
 
 /** Pools the seeds. Of the percentiles at 1 only the last is kept, so that the axis starts there. */

@@ -1,6 +1,13 @@
 /** PURE. Comparisons of policies as tables for papers. */
 import type { ComparedFigure, Comparison } from "../analysis/compare.ts";
-import { formatBound, formatEstimate, isTelling, markOf, nameOf } from "./format_table.ts";
+import {
+  formatBound,
+  formatEstimate,
+  isMarked,
+  isTelling,
+  markOf,
+  nameOf,
+} from "./format_table.ts";
 import { NO_BASELINE, SAME_WORKLOAD, withoutVerdicts } from "./format_table.ts";
 import type { Table } from "./tables.ts";
 
@@ -27,7 +34,7 @@ export function cellsOf(
   { estimates, differences, bound }: ComparedFigure,
   seeds: number,
 ): string[] {
-  const marks = ["", ...differences.map((it) => it && seeds > 1 ? ` ${markOf(it)}` : "")];
+  const marks = ["", ...differences.map((it) => isMarked(it, seeds) ? ` ${markOf(it!)}` : "")];
   return [...estimates.map((it, at) => formatEstimate(it) + marks[at]), formatBound(bound)];
 }
 
@@ -52,6 +59,6 @@ export function legendOf(comparisons: readonly Comparison[]): string {
     ...seeds < 2 || comparisons.every(({ isSampled }) => isSampled)
       ? []
       : [`Without a demand, ${SAME_WORKLOAD}.`],
-    ...seeds < 2 ? [] : withoutVerdicts(comparisons).map((text) => `${text}.`),
+    ...withoutVerdicts(comparisons).map((text) => `${text}.`),
   ].join(" ");
 }

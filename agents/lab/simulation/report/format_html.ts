@@ -1,6 +1,6 @@
 /** An experiment as one self-contained page: table, charts, and how to repeat it. */
 import { compare, type Difference } from "../analysis/compare.ts";
-import { formatBound, formatEstimate, isTelling, SAME_WORKLOAD } from "./format_table.ts";
+import { formatBound, formatEstimate, isMarked, isTelling, SAME_WORKLOAD } from "./format_table.ts";
 import { markOf, withoutVerdicts } from "./format_table.ts";
 import { formatMoves } from "../analysis/moved.ts";
 import { drawCharts } from "./charts.ts";
@@ -34,7 +34,7 @@ export function formatHtml(
   const rows = figures.filter(isTelling).map(({ figure, estimates, differences, bound }) => {
     const cells = estimates.map((value, at) => {
       return `<td>${formatEstimate(value)}${
-        at === 0 || seeds < 2 ? "" : formatMark(differences[at - 1])
+        at === 0 || !isMarked(differences[at - 1], seeds) ? "" : formatMark(differences[at - 1])
       }</td>`;
     });
     return `<tr><td>${escapeXml(`${figure.title} ${figure.unit}`)}</td>${cells.join("")}<td>${
@@ -48,7 +48,7 @@ export function formatHtml(
       isSampled ? "" : ` Note: ${SAME_WORKLOAD}.`
     }</p>`
     : "";
-  const notes = [...seeds > 1 ? withoutVerdicts([{ figures }]) : [], ...assumptions].map((text) =>
+  const notes = [...withoutVerdicts([{ figures, seeds }]), ...assumptions].map((text) =>
     `<p>Note: ${escapeXml(text)}.</p>`
   );
   const failures = policies.flatMap((name, at) =>

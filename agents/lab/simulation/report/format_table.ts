@@ -23,8 +23,9 @@ export function formatTable(comparison: Comparison, isFull = false): string {
     nameOf(it.figure),
     ...it.estimates.flatMap((value, at) => {
       const text = formatEstimate(value);
-      if (at === 0 || !hasRanges) return [text];
+      if (at === 0) return [text];
       const difference = it.differences[at - 1];
+      if (!hasRanges) return [difference?.isIncomplete ? `${text} n.c.` : text];
       if (difference === null) return hasEffects ? [text, ""] : [text];
       return hasEffects
         ? [text, formatEffect(difference)]
@@ -45,7 +46,7 @@ export function formatTable(comparison: Comparison, isFull = false): string {
     return at > 0 && hasEffects ? [name, "effect"] : [name];
   });
   const table = alignColumns([["", ...heads, ...isFull ? ["bound"] : []], ...rows]);
-  if (!hasRanges) return table;
+  if (!hasRanges) return [table, ...withoutVerdicts([comparison])].join("\n\n");
   if (problems[0] !== "") return `${table}\n\n${NO_BASELINE}`;
   const marks = `better or worse than ${
     policies[0]
@@ -77,11 +78,20 @@ const NOT_TESTED = "n.t. = not tested: every seed gave the same values, which co
   "one run; a policy's function setup receives the seed for its random choices";
 
 const NOT_COMPARABLE = "n.c. = not comparable: the policy with the better value left more pods " +
-  "without a node, or rejected them, and the metric ignores those";
+  "without a node or unfinished, or rejected them, and the metric ignores those";
+
+/** One seed allows no test, but shows if two values are of different jobs. */
+export function isMarked(difference: Difference | null, seeds: number): boolean {
+  return difference !== null && (seeds > 1 || difference.isIncomplete === true);
+}
 
 /** @returns the legends of the marks for differences without a verdict */
-export function withoutVerdicts(comparisons: readonly Pick<Comparison, "figures">[]): string[] {
-  const all = comparisons.flatMap(({ figures }) => figures.flatMap((it) => it.differences));
+export function withoutVerdicts(
+  comparisons: readonly Pick<Comparison, "figures" | "seeds">[],
+): string[] {
+  const all = comparisons.flatMap(({ figures, seeds }) =>
+    figures.flatMap((it) => it.differences).filter((it) => isMarked(it, seeds))
+  );
   return [
     ...all.some((it) => it?.isUntested && !it.isIncomplete && !it.isUnrated) ? [NOT_TESTED] : [],
     ...all.some((it) => it?.isIncomplete) ? [NOT_COMPARABLE] : [],

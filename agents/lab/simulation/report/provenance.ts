@@ -226,7 +226,6 @@ export async function describeWorkload(input: WorkloadInput): Promise<WorkloadFa
       ...options?.period && { period: options.period.text },
       ...options?.machines && { machines: options.machines },
       ...options?.workload && { workload: options.workload },
-      ...source.kind === "recording" && { speed: source.speed },
       ...input.settings,
     },
     assumptions: trace.assumptions ?? [],

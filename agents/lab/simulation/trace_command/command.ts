@@ -5,7 +5,7 @@ import { printOmissions } from "../describe_skipped.ts";
 import { loadWorkload, type WorkloadSource } from "../load_workload.ts";
 import { EventEncoder } from "../recording/format.ts";
 import { toEvents } from "../recording/from_workload.ts";
-import type { Workload } from "../workload.ts";
+import { requestedPods, type Workload } from "../workload.ts";
 import { describeTrace } from "./describe.ts";
 import { formatDescription } from "./format_description.ts";
 import { synthesise, type SyntheticSize } from "./synthesise.ts";
@@ -52,7 +52,7 @@ async function load(source: WorkloadSource): Promise<Workload> {
         "dependencies and own columns of pods",
     );
   }
-  return workload;
+  return { ...workload, pods: requestedPods(workload.pods) };
 }
 
 const BATCH_EVENTS = 10_000;

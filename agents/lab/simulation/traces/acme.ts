@@ -20,6 +20,7 @@ const CLUSTERS = [
 
 export const acme: TraceFormat = {
   title: "Shanghai AI Laboratory's Acme traces",
+  lacksNodes: true,
   tables: CLUSTERS.map(({ table }) => table),
   assumptions: [ONLY_GPUS],
   async read(input) {

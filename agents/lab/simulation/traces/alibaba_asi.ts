@@ -2,8 +2,9 @@
  * Alibaba's hourly observations of GPU servers and their pods, published with ASI (OSDI 2026).
  * Source: cluster-trace-gpu-v2026/docs/schema.md of alibaba/clusterdata.
  */
+import { sortByName } from "../../../../scheduler/mod.ts";
 import { StartupError } from "../../../machine/startup_error.ts";
-import { type Row, tableWithHeader, Unreadable } from "./table.ts";
+import { type Row, type TableLayout, tableWithHeader, Unreadable } from "./table.ts";
 import { eachRow, type TraceFormat, type TraceInput } from "./trace_format.ts";
 import {
   gpuDemandOf,
@@ -15,11 +16,17 @@ import {
 const SERVER_COLUMNS = ["server_id", "gpu_spec_public", "gpu_count", "cpu_capacity_cores"];
 const POD_COLUMNS = ["pod_id", "gpu_request", "cpu_request_cores", "priority_class"];
 
-const SERVERS = tableWithHeader("asi_opensource_server_hourly", SERVER_COLUMNS);
-const PODS = tableWithHeader("asi_opensource_pod_hourly", POD_COLUMNS, [
-  ...["workload_id", "state_public", "job_type_public", "gpu_spec_public", "day", "hour"],
-  "used_gpu_hours",
-]);
+const SERVERS: TableLayout = {
+  ...tableWithHeader("asi_opensource_server_hourly", SERVER_COLUMNS),
+  hasGaps: true,
+};
+const PODS: TableLayout = {
+  ...tableWithHeader("asi_opensource_pod_hourly", POD_COLUMNS, [
+    ...["workload_id", "state_public", "job_type_public", "gpu_spec_public", "day", "hour"],
+    "used_gpu_hours",
+  ]),
+  hasGaps: true,
+};
 
 const HOUR_MILLIS = 3_600_000;
 /** States in which a pod holds no resources. The GPUs of a Standby pod are lent to others. */
@@ -50,7 +57,7 @@ export const alibabaAsi: TraceFormat = {
       ));
       servers.add(name);
     });
-    addPods(await observePods(input), input);
+    addPods(sortByName(await observePods(input), ({ pod }) => pod.name), input);
   },
 };
 

@@ -24,9 +24,9 @@ Deno.test("hourly partitions in Parquet become pods with their first and last ho
       .filter((it) => it !== undefined).join(" ");
   });
   assert.deepEqual(rows, [
+    "agent 0 239 1",
     "t1 48000 4 1000 H20 239 2 gang",
     "t2 48000 4 1000 H20 239 1 gang",
-    "agent 0 239 1",
     "late 2500 1 250 A10 240 1 spot",
   ]);
   assert(isPreemptive);
@@ -69,7 +69,7 @@ Deno.test("parts of hours, pauses, and hours without requests are followed", asy
       [name, spec.gpu?.count ?? 0, arrivalMillis / HOUR, durationMillis! / HOUR].join(" ")
     );
   const common = ["paused 1 0 1", "long 2 0.75 1.75", "paused@2 1 2 1"];
-  assert.deepEqual(describe(await readRows(rows)), [...common, "blank 1 2 1"]);
+  assert.deepEqual(describe(await readRows(rows)), common.toSpliced(2, 0, "blank 1 2 1"));
   assert.deepEqual(
     describe(await readRows(rows, ALL)).sort(),
     [...common, "cpu 0 0 1", "blank 1 1 2"].sort(),
@@ -85,7 +85,7 @@ Deno.test("a sample has its share of the pods", async () => {
 Deno.test("single days of the tables can be selected", async () => {
   const days = ["server", "pod"].map((it) => join(DATA, `asi_opensource_${it}_hourly/day=10`));
   const { nodes, pods } = await readTrace(days, WHOLE_TRACE);
-  assert.deepEqual([...nodes, ...pods].map(({ name }) => name), ["s1", "t1", "late"]);
+  assert.deepEqual([...nodes, ...pods].map(({ name }) => name), ["s1", "late", "t1"]);
 });
 
 Deno.test("a Parquet file that is cut off, or is another table, is rejected by name", async () => {

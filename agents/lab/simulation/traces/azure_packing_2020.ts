@@ -37,6 +37,7 @@ interface Vm {
 
 export const azurePacking2020: TraceFormat = {
   title: "Azure's trace for packing of 2020",
+  lacksNodes: true,
   tables: [DATABASE],
   async read(input) {
     for (const path of input.files.get(DATABASE.name) ?? []) {
@@ -76,14 +77,18 @@ function readDatabase(file: string, database: DatabaseSync, input: TraceInput): 
   ).iterate() as unknown as Iterable<Vm>;
   for (const vm of vms) {
     const { line, vmId, vmTypeId, priority, starttime, endtime } = vm;
-    const skip = (reason: string) => builder.skip({ file, line, reason });
+    const skip = (reason: string) => builder.skip({ file, line, reason, isExpected: true });
     const amounts = types.get(vmTypeId);
     if (amounts === undefined) {
       skip(`vmTypeId ${vmTypeId} doesn't run on machines of the kind ${machine.id}`);
       continue;
     }
     if (typeof starttime !== "number") {
-      skip(`starttime is ${JSON.stringify(starttime)}, not a number of days`);
+      builder.skip({
+        file,
+        line,
+        reason: `starttime is ${JSON.stringify(starttime)}, not a number of days`,
+      });
       continue;
     }
     // VMs from before the trace exist at its start.

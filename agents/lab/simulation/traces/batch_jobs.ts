@@ -1,6 +1,6 @@
 /** Jobs of batch systems, which request whole nodes or parts of one: their times, pods and nodes. */
 import { GPU_MILLI } from "../../../../scheduler/mod.ts";
-import { type Row, Unreadable } from "./table.ts";
+import { Omitted, type Row, Unreadable } from "./table.ts";
 import {
   type Amounts,
   GIBIBYTE,
@@ -48,11 +48,13 @@ export function optionalTime(row: Row, column: string): number | null {
   );
 }
 
-/** @param meaning of a missing time. Errors: throws Unreadable. */
-export function requiredTime(row: Row, column: string, meaning = "it is missing"): number {
+/** @param meaning of a missing time, if the format has one. Errors: throws Unreadable. */
+export function requiredTime(row: Row, column: string, meaning?: string): number {
   const millis = optionalTime(row, column);
-  if (millis === null) throw new Unreadable(`${column} is not set: ${meaning}`);
-  return millis;
+  if (millis !== null) return millis;
+  throw meaning
+    ? new Omitted(`${column} is not set: ${meaning}`)
+    : new Unreadable(`${column} is not set`);
 }
 
 export const GPUS_PER_NODE = 8;

@@ -94,18 +94,21 @@ Deno.test("sacct: gangs, limits as estimates, and the nodes that the jobs needed
     "7-0 ann 7 32 4 0 90000 172800",
     "7-1 ann 7 32 4 0 90000 172800",
     "8_3 bob - 2 1 10 30 Infinity",
-    "9 bob - 48 0 20 5 -",
+    "9 bob - 48 0 20 5 Infinity",
+    "12 bob - 1 0 50 600 1800",
   ]);
   assert.deepEqual(reasonsOf(trace), [
     "6: start is not set: job 10 never ran",
     "7: job 11 never ran",
-    "8: end is not set: job 12 had not ended",
   ]);
   // Jobs 7 and 8_3 had 9 GPUs at the same time, which is more than two nodes with 4.
   const shapes = trace.nodes.map((
     { allocatable: it, gpus },
   ) => [it.cpuMilli, it.memoryBytes, gpus]);
-  assert.deepEqual(shapes, Array(3).fill([48_000, 250 * 2 ** 30, { count: 4, model: "" }]));
+  assert.deepEqual(
+    shapes,
+    ["a100", "a100", "t4"].map((model) => [48_000, 250 * 2 ** 30, { count: 4, model }]),
+  );
 });
 
 Deno.test("sacct: quotes are plain characters, and AllocTRES can be empty", async () => {
@@ -114,12 +117,12 @@ Deno.test("sacct: quotes are plain characters, and AllocTRES can be empty", asyn
 1|sh -c "a b|100|110|01:00|1K|2|`,
   });
   assert.deepEqual(rowsOf(trace), ["1-0 - 1 512 0 100 60 -", "1-1 - 1 512 0 100 60 -"]);
-  assert(trace.assumptions!.includes("jobs without AllocTRES request neither memory nor GPUs"));
+  assert.match(trace.assumptions!.join(), /without AllocTRES, jobs have only the memory of ReqMem/);
 });
 
 Deno.test("sacct: --workload selects a partition, and other columns get the command", async () => {
   const read = (workload: string) => readTraceFiles({ sacct: SACCT }, { ...WHOLE_TRACE, workload });
-  assert.deepEqual((await read("cpu")).pods.map(({ name }) => name), ["9"]);
+  assert.deepEqual((await read("cpu")).pods.map(({ name }) => name), ["9", "12"]);
   await assert.rejects(read("big"), /not one of the partitions: cpu, gpu$/);
   for (const head of ["JobID|JobName|State", "JobID|Submit|Start|End", "JobID   Submit   Start"]) {
     await assert.rejects(
@@ -227,7 +230,7 @@ Deno.test("SWF: semicolons between fields, and the preceding job", async () => {
   assert.deepEqual(reasonsOf(unread), ["1: it has 1 of 18 fields"]);
 });
 
-Deno.test("Batsim: jobs with a delay run on one pool, and others are skipped", async () => {
+Deno.test("Batsim: jobs with a delay run on one pool, and others are unreadable", async () => {
   const jobs = [
     { id: 1, subtime: 0.5, walltime: 100, res: 4, profile: "short" },
     { id: "b", subtime: 10, walltime: -1, res: 1, profile: "short" },

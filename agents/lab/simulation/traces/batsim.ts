@@ -18,8 +18,9 @@ type Members = Readonly<Record<string, unknown>>;
 
 export const batsim: TraceFormat = {
   title: "Batsim's workloads",
+  lacksNodes: true,
   tables: [WORKLOAD],
-  assumptions: ["a resource is a processor; a job is not ended at its walltime"],
+  assumptions: ["a resource is a processor"],
   async read(input) {
     const { files, builder } = input;
     const [file, second] = files.get(WORKLOAD.name)!;
@@ -62,7 +63,7 @@ function addJob(pool: ProcessorPool, job: Members, profiles: Members): void {
     processors,
     arrivalMillis: millis(job, "subtime"),
     durationMillis: millis(profile, "delay"),
-    estimateMillis: Number(job.walltime) > 0 ? millis(job, "walltime") : undefined,
+    limitMillis: Number(job.walltime) > 0 ? millis(job, "walltime") : undefined,
   });
 }
 

@@ -5,6 +5,7 @@ import assert from "node:assert/strict";
 import { DatabaseSync } from "node:sqlite";
 import { gzipSync, zstdCompressSync } from "node:zlib";
 import { readTraceFiles, WHOLE_TRACE } from "../../../../tests/support/trace_files.ts";
+import { SeededRandom } from "../random.ts";
 import type { LoadedTrace } from "./workload_builder.ts";
 
 const GIB = 2 ** 30;
@@ -22,7 +23,8 @@ const ALIBABA = {
   "machine_meta.csv": "m_1,0,6,1045,96,100,USING\nm_1,60,6,1045,64,100,USING\nm_2,0,7,9,96,50,\n",
   "container_meta.csv":
     "c_1,m_1,0,app_5,started,400,800,1.5\nc_1,m_1,90,app_5,stopped,400,800,1.5\n",
-  "batch_task.csv": "M1,2.0,j_1,1,Terminated,100,160,50.0,0.5\nR2_1,1.0,j_1,1,Failed,161,0,100,\n",
+  "batch_task.csv":
+    "M1,2.0,j_1,1,Terminated,100,160,50.0,0.5\nR2_1,1.0,j_1,1,Failed,161,170,100,\n",
 };
 
 Deno.test("Alibaba 2018: machines, containers that stay, tasks of several instances", async () => {
@@ -38,7 +40,7 @@ Deno.test("Alibaba 2018: machines, containers that stay, tasks of several instan
     ["j_1-M1-1", 500, 0.5, 100, 60],
   ]);
   assert.deepEqual(trace.skipped, [
-    { file: "batch_task.csv", line: 2, reason: "plan_mem is empty" },
+    { file: "batch_task.csv", line: 2, reason: "plan_mem is empty", isExpected: true },
   ]);
 });
 
@@ -119,7 +121,7 @@ Deno.test("Google 2019 exported from a spreadsheet", async () => {
   assert.equal(nodes[0].allocatable.memoryBytes, 25 * GIB);
 });
 
-Deno.test("Philly: one pod per machine of a job, with the duration of all attempts", async () => {
+Deno.test("Philly: a gang with one pod per machine of a job, with the duration of all attempts", async () => {
   const attempt = (start: string, end: string | null, ...gpus: number[]) => ({
     start_time: `2017-10-07 ${start}`,
     end_time: end && `2017-10-07 ${end}`,
@@ -144,6 +146,7 @@ Deno.test("Philly: one pod per machine of a job, with the duration of all attemp
     trace.pods.map(({ name, spec, durationMillis }) => [name, spec.gpu?.count, durationMillis]),
     [["a-0", 8, 180_000], ["a-1", 4, 180_000], ["b", 1, null]],
   );
+  assert.deepEqual(trace.pods.map(({ gang }) => gang), ["a", "a", undefined]);
   assert.deepEqual(trace.skipped.map(({ reason }) => reason), [
     "c never ran, so its GPU request is unknown",
     '"soon" is not a time such as 2017-10-07 01:12:09',
@@ -249,4 +252,46 @@ Deno.test("scheduler_perf: nodes and pods of its operations", async () => {
   );
   const workload = "Spread/900Nodes";
   await assert.rejects(readTraceFiles(files, { ...WHOLE_TRACE, workload }), /no parameter \$pods/);
+});
+
+Deno.test("Alibaba 2018: only a running task has no end", async () => {
+  const tasks = ["Failed,100,0", "Waiting,0,0", "Running,200,0"];
+  const trace = await readTraceFiles({
+    "batch_task.csv": tasks.map((it, at) => `M1,1,j_${at},1,${it},100,1`).join("\n"),
+  });
+  assert.deepEqual(podsOf(trace), [["j_2-M1", 1000, 1, 200, null]]);
+  assert.deepEqual(trace.skipped.map(({ isExpected }) => isExpected), [true, true]);
+});
+
+Deno.test("the order of rows changes no trace, and no sample of it", async () => {
+  const update = { resource_request: { cpus: 0.9, memory: 0.01 }, priority: "9" };
+  const google = {
+    "machine_events.json": GOOGLE_MACHINES.replace("null", '{"cpus":1,"memory":1}'),
+    "instance_events.json": [..."0123"].flatMap((instance_index) => [
+      ...[event(600, "0", { instance_index }), event(601, "3", { instance_index })],
+      ...[
+        event(700, "10", { instance_index, ...update }),
+        event(800, "6", { instance_index, ...update }),
+      ],
+    ]).join("\n"),
+  };
+  for (const files of [google, ALIBABA]) {
+    for (const part of [1, 0.5]) {
+      const read = async (arrange: (lines: string[]) => string[]) => {
+        const arranged = Object.entries(files).map((
+          [name, text],
+        ) => [name, arrange(text.trim().split("\n")).join("\n")]);
+        const { skipped: _, ...trace } = await readTraceFiles(Object.fromEntries(arranged), {
+          ...WHOLE_TRACE,
+          part,
+        });
+        return trace;
+      };
+      const expected = await read((lines) => lines);
+      for (let seed = 1; seed <= 5; seed++) {
+        assert.deepEqual(await read((lines) => new SeededRandom(seed).shuffled(lines)), expected);
+      }
+    }
+  }
+  assert.deepEqual(podsOf(await readTraceFiles(google))[0], ["7-0", 2000, 1, 600, 199]);
 });

@@ -25,6 +25,7 @@ const DAY_MILLIS = 86_400_000;
 export const helios: TraceFormat = {
   title: "SenseTime's Helios traces",
   hasWorkloads: true,
+  lacksNodes: true,
   tables: [JOBS, SIZES],
   assumptions: [ONLY_GPUS],
   async read(input) {

@@ -12,8 +12,8 @@ export const SURROUNDING_KINDS = ["Service", "PersistentVolumeClaim", "Persisten
 export class ManifestSurroundings {
   readonly #objects = new Map<string, KubeObject>();
   readonly #services: ReadonlyMap<string, KubeObject[]>;
-  /** The first pod for each kind of ignored claims. */
-  readonly #ignored = new Map<string, string>();
+  /** The first pod for each kind of claims that need a cluster. */
+  readonly #unsupported = new Map<string, string>();
   /** Without classes, an unbound claim is a rejection. */
   readonly #volumes: VolumeLookup = {
     claim: (namespace, name) => {
@@ -36,9 +36,9 @@ export class ManifestSurroundings {
     this.#services = Map.groupBy(services, ({ metadata }) => metadata.namespace ?? "default");
   }
 
-  get notes(): string[] {
-    return [...this.#ignored].map(([what, name]) =>
-      `${what} are ignored, such as those of ${name}; --with-controllers applies them`
+  get problems(): string[] {
+    return [...this.#unsupported].map(([what, name]) =>
+      `${what}, such as those of ${name}, need --with-controllers`
     );
   }
 
@@ -47,9 +47,9 @@ export class ManifestSurroundings {
     const { needs } = resolveVolumes(pod, this.#volumes);
     const isBound = needs.rejection === "";
     if (!isBound || source.spec?.volumeClaimTemplates?.length) {
-      this.#ignore("the volumes of pods with an unbound or missing claim", pod);
+      this.#report("the volumes of pods with an unbound or missing claim", pod);
     }
-    if (pod.spec.resourceClaims?.length) this.#ignore("ResourceClaims", pod);
+    if (pod.spec.resourceClaims?.length) this.#report("ResourceClaims", pod);
     const isOwn = source.kind === "Pod";
     // The ReplicaSet of a Deployment selects the same pods.
     const kind = source.kind === "Deployment" ? "ReplicaSet" : source.kind!;
@@ -67,7 +67,7 @@ export class ManifestSurroundings {
     return this.#objects.get(`${kind} ${namespace}/${name}`) as T | undefined;
   }
 
-  #ignore(what: string, { metadata: { name = "" } }: Pod): void {
-    if (!this.#ignored.has(what)) this.#ignored.set(what, name);
+  #report(what: string, { metadata: { name = "" } }: Pod): void {
+    if (!this.#unsupported.has(what)) this.#unsupported.set(what, name);
   }
 }

@@ -9,12 +9,14 @@ import { objectsIn } from "../../../api/text/manifest_objects.ts";
 import { encodeGroup, encodeNode, encodeSpec, isFinished } from "../../../kube_scheduler/encode.ts";
 import { ESTIMATE, estimateMillisOf } from "../../../kube_scheduler/policy/job_attributes.ts";
 import { DURATION } from "../../../kubelet/hollow/annotations.ts";
+import { StartupError } from "../../../machine/startup_error.ts";
 import type { GroupPolicy, NodeRow, PodSpecRow } from "../../../../scheduler/mod.ts";
 import { builtInKindOf } from "../../sources/built_in_kind.ts";
 import { identityOf, type ManifestObject, withDistinctNames } from "../../sources/object_names.ts";
 import { AFTER, parseAfter } from "../engine/dependencies.ts";
 import type { NodeChange, SkippedRow, Workload } from "../workload.ts";
 import { ManifestSurroundings, SURROUNDING_KINDS } from "./manifest_surroundings.ts";
+import { needOfControllers, runMillisOf } from "./need_of_controllers.ts";
 import { type GroupedPod, withGangs } from "./pod_groups.ts";
 import { PriorityClasses } from "./priority_classes.ts";
 import { ARRIVAL, readTimes } from "./times.ts";
@@ -30,6 +32,7 @@ interface Replicated extends KubeObject {
     readonly replicas?: number;
     readonly parallelism?: number;
     readonly completions?: number;
+    readonly suspend?: boolean;
     readonly template?: Deployment["spec"]["template"];
   };
 }
@@ -78,8 +81,9 @@ export function readManifests(
 }
 
 /**
- * @param hasControllers true if a cluster gets the objects, so that no claim is ignored
+ * @param hasControllers true if a cluster gets the objects, so that all of them apply
  * @returns as `readManifests`
+ * Errors: throws StartupError.
  */
 export function toWorkload(
   objects: readonly ManifestObject[],
@@ -97,33 +101,46 @@ export function toWorkload(
   for (const { object, file, line } of objects) {
     const specOf = (pod: Pod) => specs.share(encodeSpec(pod, surroundings.of(pod, object)));
     const skip = (reason: string) => skipped.push({ file, line, reason });
-    if (object.kind && builtInKindOf(object) === "") {
-      skip(`a ${object.kind} of ${object.apiVersion} has no part in scheduling`);
-    } else if (object.kind === "Node") addNode(object as Node, { nodes, nodeChanges, skip });
+    const omit = (reason: string) => skipped.push({ file, line, reason, isExpected: true });
+    const { namespace, name } = object.metadata ?? {};
+    // A dump of a cluster also has the pods or the ReplicaSets, which count instead.
+    if (
+      !["Node", "Pod", "PodGroup"].includes(object.kind ?? "") &&
+      owners.has(placeOf(namespace, object.kind, name))
+    ) continue;
+    const need = hasControllers ? "" : needOfControllers(object);
+    if (need !== "") skip(`${object.kind} ${name} ${need}`);
+    else if (object.kind && builtInKindOf(object) === "") {
+      omit(`a ${object.kind} of ${object.apiVersion} has no part in scheduling`);
+    } else if (object.kind === "Pod" && isFinished(object as Pod)) omit(`${name} has finished`);
+    else if (object.kind === "Job" && object.spec?.suspend) omit(`Job ${name} is suspended`);
+    else if (object.kind === "Node") addNode(object as Node, { nodes, nodeChanges, skip });
     else if (object.kind === "Pod") addPods(pods, classes.admit(object as Pod), ONE, specOf, skip);
     else if (object.kind === "PodGroup") {
       const { namespace = "default", name } = object.metadata;
       groups.set(`${namespace}/${name}`, encodeGroup(object as PodGroup));
     } else if (isController(object.kind)) {
-      // A dump of a cluster also has the pods or the ReplicaSets, which count instead.
-      if (owners.has(placeOf(object.metadata.namespace, object.kind, object.metadata.name))) {
-        continue;
-      }
       const { pod, ...copies } = podsOf(object as Replicated);
       addPods(pods, classes.admit(pod), copies, specOf, skip);
     } else if (!["PriorityClass", ...SURROUNDING_KINDS].includes(object.kind ?? "")) {
-      skip(`a ${object.kind ?? "document without kind"} has no part in scheduling`);
+      if (object.kind) omit(`a ${object.kind} has no part in scheduling`);
+      else skip("the document has no kind");
     }
   }
   pods.sort((a, b) => a.pod.arrivalMillis - b.pod.arrivalMillis);
   nodeChanges.sort((a, b) => a.atMillis - b.atMillis);
-  const ganged = withGangs(pods, (group) => groups.get(group));
-  const assumptions = [
-    ...ganged.assumptions ?? [],
-    ...classes.notes,
+  const ganged = withGangs(withQualifiedNames(pods), (group) => groups.get(group));
+  const problems = [
     ...misplacedAnnotations(objects),
-    ...hasControllers ? [] : [...surroundings.notes, ...repeatedWorkloads(objects)],
+    ...hasControllers ? [] : [
+      ...classes.problems,
+      ...ganged.problems,
+      ...surroundings.problems,
+      ...repeatedWorkloads(objects),
+    ],
   ];
+  if (problems.length > 0) throw new StartupError(problems.join("\n"));
+  const assumptions = hasControllers ? [] : ganged.assumptions;
   return {
     nodes,
     ...(nodeChanges.length > 0 && { nodeChanges }),
@@ -133,7 +150,7 @@ export function toWorkload(
   };
 }
 
-/** A note about objects that arrive twice, which a cluster would take for an update. */
+/** Finds objects that arrive twice, which a cluster would take for an update. */
 function repeatedWorkloads(objects: readonly ManifestObject[]): string[] {
   const workloads = objects.map(({ object }) => object).filter(({ kind }) =>
     kind === "Pod" || isController(kind)
@@ -147,7 +164,7 @@ function repeatedWorkloads(objects: readonly ManifestObject[]): string[] {
   ];
 }
 
-/** Notes about annotations that only pods can have. */
+/** Finds annotations that only pods can have. */
 function misplacedAnnotations(objects: readonly ManifestObject[]): string[] {
   const controllers = objects.map(({ object }) => object).filter((it) =>
     isController(builtInKindOf(it))
@@ -155,7 +172,7 @@ function misplacedAnnotations(objects: readonly ManifestObject[]): string[] {
   return [DURATION, ESTIMATE, AFTER].flatMap((key) =>
     controllers.filter(({ metadata }) => metadata.annotations?.[key] !== undefined).slice(0, 1)
       .map(({ kind, metadata }) =>
-        `${key} on ${kind} ${metadata.name} is ignored; set it in the pod template`
+        `${key} on ${kind} ${metadata.name} would have no effect; set it in the pod template`
       )
   );
 }
@@ -241,21 +258,22 @@ function addPods(
 ): void {
   const { name = "", namespace = "default" } = pod.metadata;
   if (!Array.isArray(pod.spec?.containers)) return skip(`${name} has no containers`);
-  if (isFinished(pod)) return skip(`${name} has finished`);
   const times = readTimes(pod.metadata, name);
   if ("reason" in times) return skip(times.reason);
-  const { arrivalMillis, durationMillis } = times;
+  const { arrivalMillis } = times;
+  const durationMillis = runMillisOf(pod);
   // Requests follow from limits, and host ports from the host's network, only in a Pod.
   const created = structuredClone({ ...pod, metadata: { ...pod.metadata, namespace } });
   podResource.rules.setDefaults?.(created);
   const spec = specOf(created);
   const estimateMillis = estimateMillisOf(pod);
-  // A pod that never ends leaves no place for the next.
   const isWaitedFor = durationMillis !== null && atOnce >= 1;
+  // A pod that never ends leaves no place for the next.
+  const length = isWaitedFor ? count : Math.min(count, atOnce);
   const groupName = pod.spec.schedulingGroup?.podGroupName;
   const group = groupName ? `${namespace}/${groupName}` : "";
   const annotated = parseAfter(String(pod.metadata.annotations?.[AFTER] ?? ""));
-  for (let at = 0; at < count; at++) {
+  for (let at = 0; at < length; at++) {
     const after = isWaitedFor && at >= atOnce ? [`${name}-${at - atOnce}`] : annotated;
     const copy = {
       name: count === 1 ? name : `${name}-${at}`,
@@ -269,6 +287,29 @@ function addPods(
     };
     pods.push({ pod: copy, group, wave: isWaitedFor ? Math.floor(at / atOnce) : 0 });
   }
+}
+
+/**
+ * A name that several namespaces have gets the prefix `NAMESPACE/`. A dependency on it refers to
+ * the pod's own namespace, unless it has a prefix.
+ */
+function withQualifiedNames(pods: readonly GroupedPod[]): readonly GroupedPod[] {
+  const namespaces = new Map<string, Set<string>>();
+  for (const { pod: { name, controller = name, spec } } of pods) {
+    for (const it of [name, controller]) {
+      namespaces.set(it, (namespaces.get(it) ?? new Set<string>()).add(spec.namespace));
+    }
+  }
+  return pods.map(({ pod, ...rest }) => {
+    const { name, controller, after, spec: { namespace } } = pod;
+    const qualified = (it: string) => namespaces.get(it)?.size! > 1 ? `${namespace}/${it}` : it;
+    const names = {
+      name: qualified(name),
+      ...controller && { controller: qualified(controller) },
+      ...after && { after: after.map(qualified) },
+    };
+    return { ...rest, pod: { ...pod, ...names } };
+  });
 }
 
 /** Shares one object between equal specs. */

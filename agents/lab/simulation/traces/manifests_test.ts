@@ -10,14 +10,17 @@ const objectOf = (version: string, kind: string, metadata: string, rest: string)
 const CONTAINERS = "containers: [{name: c, image: x}]";
 const TEMPLATE = `template: {metadata: {labels: {app: a}}, spec: {${CONTAINERS}}}`;
 
-Deno.test("a Job's own arrival applies, and its own duration is reported", () => {
-  const metadata = "name: late, annotations: {balsa.dev/arrival: 20m, balsa.dev/duration: 1m}";
-  const { pods, assumptions } = read(objectOf("batch/v1", "Job", metadata, `spec: {${TEMPLATE}}`));
-  assert.equal(pods[0].arrivalMillis, 1_200_000);
-  assert.match(assumptions!.join(), /^balsa.dev\/duration on Job late is ignored/);
+Deno.test("a Job's own arrival applies, and its own duration is rejected", () => {
+  const jobWith = (annotation: string) =>
+    objectOf("batch/v1", "Job", `name: late, annotations: {${annotation}}`, `spec: {${TEMPLATE}}`);
+  assert.equal(read(jobWith("balsa.dev/arrival: 20m")).pods[0].arrivalMillis, 1_200_000);
+  assert.throws(
+    () => read(jobWith("balsa.dev/duration: 1m")),
+    /duration on Job late would have no/,
+  );
 });
 
-Deno.test("pods are spread and follow bound volumes; other claims and finished pods are reported", () => {
+Deno.test("pods are spread and follow bound volumes; other claims are rejected", () => {
   const podOf = (name: string) =>
     objectOf(
       "v1",
@@ -26,16 +29,15 @@ Deno.test("pods are spread and follow bound volumes; other claims and finished p
       `spec: {${CONTAINERS}, volumes: [{name: v, persistentVolumeClaim: {claimName: ${name}}}]}`,
     );
   const terms = "[{matchExpressions: [{key: rack, operator: In, values: [b]}]}]";
-  const { pods: [web, db, fresh], assumptions, skipped } = read(
+  const { pods: [web, db], skipped } = read(
     objectOf(
       "apps/v1",
       "Deployment",
       "name: web",
       `spec: {selector: {matchLabels: {app: a}}, ${TEMPLATE}}`,
     ),
-    ...[podOf("db"), podOf("fresh"), `${podOf("done")}\nstatus: {phase: Succeeded}`],
+    ...[podOf("db"), `${podOf("done")}\nstatus: {phase: Succeeded}`],
     objectOf("v1", "PersistentVolumeClaim", "name: db", "spec: {volumeName: disk}"),
-    objectOf("v1", "PersistentVolumeClaim", "name: fresh", "spec: {}"),
     objectOf(
       "v1",
       "PersistentVolume",
@@ -45,8 +47,7 @@ Deno.test("pods are spread and follow bound volumes; other claims and finished p
   );
   assert.deepEqual(web.spec.defaultSpreadSelector, [{ key: "app", operator: "In", values: ["a"] }]);
   assert.deepEqual(db.spec.volumes.boundTerms[0][0].expressions[0].values, ["b"]);
-  assert.equal(fresh.spec.volumes.rejection, "");
-  assert.match(assumptions!.join(), /unbound or missing claim are ignored, such as those of fresh/);
+  assert.throws(() => read(podOf("fresh")), /such as those of fresh, need --with-controllers/);
   assert.deepEqual(skipped.map(({ reason }) => reason), ["done has finished"]);
 });
 
@@ -67,8 +68,10 @@ Deno.test("objects and rows of nodes with the same name are reported", async () 
   const { pods, skipped } = read(jobOf(), jobOf("namespace: default"), jobOf("namespace: other"));
   assert.deepEqual([pods.length, skipped.map(({ line }) => line)], [2, [1]]);
   assert.match(skipped[0].reason, /^Job a is replaced by line 5/);
-  const { assumptions } = read(jobOf(), jobOf("annotations: {balsa.dev/arrival: 1m}"));
-  assert.match(assumptions!.join(), /arrive twice, such as Job a/);
+  assert.throws(
+    () => read(jobOf(), jobOf("annotations: {balsa.dev/arrival: 1m}")),
+    /arrive twice, such as Job a/,
+  );
 
   const directory = Deno.makeTempDirSync();
   const source = {
@@ -78,8 +81,6 @@ Deno.test("objects and rows of nodes with the same name are reported", async () 
   } as const;
   Deno.writeTextFileSync(source.nodes, "sn,cpu_milli,memory_mib,gpu,model\nx,1,1,8,A\nx,1,1,8,A\n");
   Deno.writeTextFileSync(source.pods, "arrival,duration,gpus\n0,60,8\n");
-  const { workload } = await loadWorkload(source).finally(() =>
-    Deno.remove(directory, { recursive: true })
-  );
-  assert.match(workload.assumptions!.join(), /1 of 2 nodes are left out, .* such as x/);
+  await assert.rejects(loadWorkload(source), /two nodes have the name x/);
+  await Deno.remove(directory, { recursive: true });
 });

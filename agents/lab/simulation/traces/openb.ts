@@ -6,14 +6,14 @@ import { GPU_MILLI, type GpuDemand, type ScalarAmount } from "../../../../schedu
 import { jobReader, JOBS } from "./job_table.ts";
 import { ATTRIBUTES, attributesOf, gpuModelsOf, labelReader } from "./own_columns.ts";
 import { doubtsAboutTimes } from "./plausible_times.ts";
-import { type Row, type TableLayout, tableWithHeader } from "./table.ts";
+import { type Row, type TableLayout, tableWithHeader, Unreadable } from "./table.ts";
 import { eachRow, type TraceFormat, type TraceInput } from "./trace_format.ts";
 import { type Amounts, MEBIBYTE, nodeOf, type TracedPod } from "./workload_builder.ts";
 
 const MIG_COLUMN = "nvidia_com_mig_";
 
 const PRIORITIES =
-  "with the column priority, policies that only filter and score evict pods with " +
+  "with the column priority, baselines start pods with a higher value first, and policies that only filter and score evict pods with " +
   "a lower value; rename the column to read it as a label";
 
 export const OPENB_NODES: TableLayout = {
@@ -116,11 +116,11 @@ function migAmounts(row: Row): readonly ScalarAmount[] {
 }
 
 function gpuOf(row: Row, notes: Set<string>): GpuDemand | undefined {
-  const [count, given] = [row.whole("num_gpu"), row.whole("gpu_milli")];
+  const [count, given] = [row.optionalWhole("num_gpu") ?? 0, row.optionalWhole("gpu_milli") ?? 0];
   const milli = Math.min(given || GPU_MILLI, GPU_MILLI);
   if (count === 0) {
-    if (milli < GPU_MILLI) notes.add("pods with num_gpu 0 get no GPU, whatever their gpu_milli");
-    return undefined;
+    if (milli === GPU_MILLI) return undefined;
+    throw new Unreadable(`num_gpu is 0 and gpu_milli is ${milli}; a share needs one GPU`);
   }
   if (milli !== given) {
     notes.add(
@@ -134,13 +134,13 @@ function timesOf(
   row: Row,
   notes: Set<string>,
 ): Pick<TracedPod, "arrivalMillis" | "durationMillis"> {
-  const arrival = row.optionalNumber(row.has("creation_time") ? "creation_time" : "arrival") ?? 0;
-  const start = row.optionalNumber("scheduled_time") ?? arrival;
-  const end = row.optionalNumber("deletion_time");
+  const arrival = row.optionalMillis(row.has("creation_time") ? "creation_time" : "arrival") ?? 0;
+  const start = row.optionalMillis("scheduled_time") ?? arrival;
+  const end = row.optionalMillis("deletion_time");
   const untilEnd = end === null ? null : end - start;
-  const seconds = row.has("deletion_time") ? untilEnd : row.optionalNumber("duration");
-  if (seconds !== null && seconds < 0) {
+  const millis = row.has("deletion_time") ? untilEnd : row.optionalMillis("duration");
+  if (millis !== null && millis < 0) {
     notes.add("pods that are deleted before they start have a duration of 0");
   }
-  return { arrivalMillis: arrival * 1000, durationMillis: seconds && Math.max(0, seconds * 1000) };
+  return { arrivalMillis: arrival, durationMillis: millis && Math.max(0, millis) };
 }

@@ -64,6 +64,8 @@ const LOOKALIKES: readonly (readonly [columns: readonly string[], unit: string, 
   [["pods"], "", /^(n|num|number_of)?_?(nodes|workers|replicas|pods)$|^(node|worker)_(num|count)$/],
   [["creation_time", "arrival"], "seconds", /arr?iv|submi/],
   [["deletion_time", "duration"], "seconds", /durat|run_?time/],
+  [["max_pods"], "", /^max\w*_(gpus?|workers|replicas|size|nodes)$/],
+  [["min_pods"], "", /^min\w*_(gpus?|workers|replicas|size|nodes)$/],
   [["priority"], "", /^prio/],
   [["after"], "", /^depend/],
 ];

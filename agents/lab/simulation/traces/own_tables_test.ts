@@ -55,11 +55,10 @@ async function load(...lines: string[]) {
     "sn,cpu_milli,memory_mib,gpu,model\na,8,8,4,T4\nb,8,8,4,T4\nc,8,8,2,V100\n",
   );
   const pods = pathOf("pods.csv", lines.join("\n"));
-  const { workload, skipped } = await loadWorkload({ kind: "tables", nodes, pods });
+  const { workload } = await loadWorkload({ kind: "tables", nodes, pods });
   return {
     pods: workload.pods,
     notes: workload.assumptions?.join("\n") ?? "",
-    reasons: skipped.map((it) => it.reason),
   };
 }
 
@@ -74,13 +73,14 @@ Deno.test("numbers in own columns are read like those in known ones", async () =
   assert.match(notes, /deadline has numbers such as "1500,5", which is read as 1500\.5/);
 });
 
-Deno.test("GPUs without a share are whole, and a share without GPUs is reported", async () => {
-  const { pods, notes } = await load(POD, "a,1,1,4,0", "b,1,1,0,500");
+Deno.test("GPUs without a share are whole, and a share without GPUs is rejected", async () => {
+  const { pods, notes } = await load(POD, "a,1,1,4,0", "b,1,1,,");
   assert.deepEqual(pods.map(({ spec }) => spec.gpu), [
     { count: 4, milli: 1000, models: [] },
     undefined,
   ]);
-  assert.match(notes, /get whole GPUs\n.*num_gpu 0 get no GPU/);
+  assert.match(notes, /get whole GPUs/);
+  await assert.rejects(load(POD, "b,1,1,0,500"), /line 2: num_gpu is 0 and gpu_milli is 500/);
 });
 
 Deno.test("arrival and duration are the times of pods, unless the table has openb's", async () => {
@@ -98,7 +98,7 @@ Deno.test("arrival and duration are the times of pods, unless the table has open
 });
 
 Deno.test("a table of jobs becomes pods and gangs that fit the nodes", async () => {
-  const { pods, notes, reasons } = await load(
+  const { pods, notes } = await load(
     "job_id,num_gpus,Submit time (s),duration,cpus,pods,model",
     ...[
       "one,4,0,60.5,,,bert",
@@ -106,7 +106,6 @@ Deno.test("a table of jobs becomes pods and gangs that fit the nodes", async () 
       "split,2,2,10,1,2",
       "share,0.5,1970-01-01 00:00:03,",
     ],
-    ...["odd,1.5,4,10", "uneven,5,4,10,,2", "none,1,4,10,,0", "late,1,soon,10"],
   );
   assert.deepEqual(
     pods.map((it) =>
@@ -134,12 +133,18 @@ Deno.test("a table of jobs becomes pods and gangs that fit the nodes", async () 
   );
   assert.deepEqual(pods[0].labels, { model: "bert" });
   assert.match(notes, /labels: model;.*\n.*fills whole nodes.*\n.*never end$/);
-  assert.deepEqual(reasons.map((it) => it.split(/[;,]/)[0]), [
-    "gpus is 1.5",
-    "gpus is 5 and pods is 2",
-    "gpus is 1 and pods is 0",
-    'arrival is "soon"',
-  ]);
+  const wrong = {
+    ...{ "1.5,4,10,": "gpus is 1.5;", "5,4,10,2": "gpus is 5 and pods is 2" },
+    ...{ "1,4,10,0": "gpus is 1 and pods is 0", "1,soon,10,": 'arrival is "soon"' },
+    ...{ "1,4,1:30,": 'duration is "1:30"', "1,4,10,5,1": "it has 5 fields" },
+  };
+  for (const [row, reason] of Object.entries(wrong)) {
+    await assert.rejects(
+      load("gpus,arrival,duration,pods", "1,0,1,", row),
+      new RegExp(`line 3: ${reason}`),
+    );
+  }
+  await assert.rejects(load("gpus,arrival,duration,GPUs", "1,0,1,8"), /two columns gpus/);
   await assert.rejects(load("arrival,duration_h,gpus", "0,1,1"), /a table of jobs needs only/);
 });
 

@@ -12,13 +12,13 @@ export interface GroupedPod {
 
 /**
  * @param policyOf returns undefined for a group that does not exist
- * @returns the pods in their order, and how their gangs differ from those of a cluster
+ * @returns the pods in their order, how their gangs differ from those of a cluster, and the groups that need one
  */
 export function withGangs(
   all: readonly GroupedPod[],
   policyOf: (group: string) => Pick<GroupPolicy, "minCount" | "topologyKey"> | undefined,
-): { readonly pods: SimulatedPod[]; readonly assumptions?: string[] } {
-  const notes = new Set<string>();
+): { readonly pods: SimulatedPod[]; readonly assumptions: string[]; readonly problems: string[] } {
+  const [notes, problems] = [new Set<string>(), new Set<string>()];
   const sizes = new Map<string, number>();
   const gangOf = ({ group, wave }: GroupedPod) =>
     group.replace(/^default\//, "") + (wave === 0 ? "" : `#${wave + 1}`);
@@ -27,8 +27,10 @@ export function withGangs(
     const { pod, group } = it;
     if (group === "") return pod;
     const policy = policyOf(group);
-    if (policy === undefined) notes.add(`PodGroup ${group} is missing; its pods start separately`);
-    if (policy?.topologyKey) notes.add(`the topology of PodGroup ${group} is ignored`);
+    if (policy === undefined) problems.add(`PodGroup ${group} is missing; add it`);
+    if (policy?.topologyKey) {
+      problems.add(`the topology of PodGroup ${group} needs --with-controllers`);
+    }
     if (!policy?.minCount) return pod;
     const gang = gangOf(it);
     const size = sizes.get(gang)!;
@@ -42,5 +44,5 @@ export function withGangs(
     );
     return { ...pod, gang, minPods: policy.minCount };
   });
-  return { pods, ...notes.size > 0 && { assumptions: [...notes] } };
+  return { pods, assumptions: [...notes], problems: [...problems] };
 }

@@ -41,7 +41,7 @@ Deno.test("the pods of a PodGroup start together, also the later ones of a Job",
   }
 });
 
-Deno.test("a PodGroup that is elastic, incomplete or missing gets a note", () => {
+Deno.test("a PodGroup that is elastic or incomplete gets a note, and a missing one is an error", () => {
   const elastic = read(groupOf(2), jobOf("train", 3, 3, "g"));
   assert.deepEqual(
     elastic.pods.map(({ gang, minPods }) => [gang, minPods]),
@@ -49,5 +49,5 @@ Deno.test("a PodGroup that is elastic, incomplete or missing gets a note", () =>
   );
   assert.match(elastic.assumptions![0], /is an elastic job/);
   assert.match(read(groupOf(2), jobOf("train", 1, 1, "g")).assumptions![0], /has fewer pods/);
-  assert.match(read(jobOf("train", 1, 1, "g")).assumptions![0], /default\/g is missing/);
+  assert.throws(() => read(jobOf("train", 1, 1, "g")), /default\/g is missing/);
 });

@@ -5,7 +5,7 @@ import type { Pod } from "../../../api/types.ts";
 import { builtInKindOf } from "../../sources/built_in_kind.ts";
 
 export class PriorityClasses {
-  readonly notes = new Set<string>();
+  readonly problems = new Set<string>();
   readonly #classes: readonly KubeObject[];
 
   constructor(objects: readonly KubeObject[]) {
@@ -25,7 +25,7 @@ export class PriorityClasses {
       return { ...pod, spec: { ...pod.spec, priority: found.value, preemptionPolicy } };
     }
     if (name) {
-      this.notes.add(`PriorityClass ${name} is missing; without controllers, it counts as 0`);
+      this.problems.add(`PriorityClass ${name} is missing; add it to the manifests`);
     }
     return pod;
   }

@@ -27,7 +27,11 @@ export async function readQuotas(
     const [gpus, cpus] = [limitIn(row, "gpus"), limitIn(row, "cpus")];
     if (gpus === null && cpus === null) throw new Unreadable("gpus and cpus are both empty");
     if (quotas.has(tenant)) throw new Unreadable(`tenant ${tenant} already has a quota`);
-    if (!tenants.has(tenant)) throw new Unreadable(`no pod belongs to tenant ${tenant}`);
+    if (!tenants.has(tenant)) {
+      throw new Unreadable(
+        `no pod belongs to tenant ${tenant}; correct its name, or delete the row`,
+      );
+    }
     quotas.set(tenant, {
       gpuMilli: Math.round((gpus ?? Infinity) * GPU_MILLI),
       cpuMilli: Math.round((cpus ?? Infinity) * 1000),

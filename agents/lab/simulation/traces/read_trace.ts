@@ -65,7 +65,10 @@ export async function readTrace(
   const { format, files } = await findTrace(paths);
   const builder = new WorkloadBuilder(options);
   if (workload !== null && !format.hasWorkloads) {
-    builder.notes.add(`--workload ${workload} is ignored: this format has only one workload`);
+    throw new StartupError(`${format.title} has only one workload; omit --workload ${workload}`);
+  }
+  if (machines !== null && (ownNodes || !format.lacksNodes)) {
+    throw new StartupError(`${ownNodes ? "--nodes" : "the trace"} has the nodes; omit --machines`);
   }
   await format.read({ files, builder, machines, workload, ownNodes });
   const assumptions = [...format.assumptions ?? [], ...builder.notes];

@@ -3,23 +3,30 @@
  * describe the nodes, which are therefore derived from the jobs.
  * Source: the manual page of sacct.
  */
-import { GPU_MILLI } from "../../../../scheduler/mod.ts";
+import { type NodeRow, sortByName } from "../../../../scheduler/mod.ts";
 import { StartupError } from "../../../machine/startup_error.ts";
 import { checkedSize, optionalTime, requiredTime } from "./batch_jobs.ts";
 import { nodesNeeded, type RecordedJob, type Share } from "./needed_nodes.ts";
-import { type Row, type TableLayout, Unreadable } from "./table.ts";
+import { Omitted, type Row, type TableLayout, Unreadable } from "./table.ts";
 import { eachRow, type TraceFormat, type TraceInput } from "./trace_format.ts";
-import { GIBIBYTE, MEBIBYTE, nodeOf, UNPUBLISHED_MEMORY_BYTES } from "./workload_builder.ts";
+import {
+  GIBIBYTE,
+  gpuDemandOf,
+  MEBIBYTE,
+  nodeOf,
+  UNPUBLISHED_MEMORY_BYTES,
+} from "./workload_builder.ts";
 
 const COMMAND = "sacct --allusers --allocations --duplicates --parsable2 --starttime DATE " +
-  "--format JobID,User,Partition,Submit,Eligible,Start,End,Elapsed,Timelimit,AllocTRES";
+  "--format JobID,User,Partition,Priority,Submit,Eligible,Start,End,Elapsed,Timelimit,AllocTRES";
 
 const JOBS: TableLayout = {
   name: "sacct",
   columns: [
     ...["jobid", "jobidraw", "user", "account", "partition", "submit", "start", "end", "elapsed"],
     ...["elapsedraw", "timelimit", "timelimitraw", "alloctres", "reqtres", "nnodes", "allocnodes"],
-    ...["ncpus", "alloccpus", "reqcpus", "nodelist", "eligible"],
+    ...["ncpus", "alloccpus", "reqcpus", "nodelist", "eligible", "priority"],
+    ...["reqmem", "allocgres", "reqgres"],
   ],
   required: ["submit"],
   hasHeader: true,
@@ -33,16 +40,16 @@ const JOBS: TableLayout = {
 export const sacct: TraceFormat = {
   title: "Slurm's sacct",
   hasWorkloads: true,
+  lacksNodes: true,
   tables: [JOBS],
   assumptions: [
-    "a job of several nodes is a gang of equal pods, which can share a node; job steps, " +
-    "priorities and GPU models are ignored",
+    "a job of several nodes is a gang of equal pods on that many nodes; it runs as long as it did, " +
+    "or until the export",
   ],
   async read(input) {
     const { workload, builder } = input;
-    const jobs: RecordedJob[] = [];
+    const runs = new Map<string, SlurmJob>();
     const partitions = new Set<string>();
-    const runs = new Set<string>();
     let checked = "";
     await eachRow(input, JOBS, (row, path) => {
       if (path !== checked) checkColumns(row, checked = path, input);
@@ -50,12 +57,12 @@ export const sacct: TraceFormat = {
       if (/^[\d_+]+\./.test(firstOf(row, "jobid", "jobidraw"))) return;
       partitions.add(row.text("partition"));
       if (workload !== null && row.text("partition") !== workload) return;
-      const run = [firstOf(row, "jobid", "jobidraw"), row.text("submit"), row.text("start")].join();
-      if (runs.has(run)) return void builder.notes.add(REPEATED);
-      const job = addJob(row, input);
+      const job = jobOf(row, input);
       if (job === null) return;
-      jobs.push(job);
-      runs.add(run);
+      const run = [job.name, row.text("submit"), row.text("start")].join();
+      if (runs.has(run)) builder.notes.add(REPEATED);
+      // An earlier export can have it while it was still running.
+      if (job.endMillis > (runs.get(run)?.endMillis ?? -Infinity)) runs.set(run, job);
     });
     const names = [...partitions].filter(Boolean).sort().join(", ");
     if (workload !== null && !partitions.has(workload)) {
@@ -64,9 +71,19 @@ export const sacct: TraceFormat = {
     if (workload === null && partitions.size > 1) {
       builder.notes.add("all partitions share the nodes; --workload selects one");
     }
-    if (!input.ownNodes && jobs.length > 0) addNodes(jobs, input);
+    const jobs = sortByName([...runs], ([run]) => run).map(([, job]) => job);
+    if (jobs.length === 0) return;
+    addPods(jobs, input.ownNodes ?? addNodes(jobs, input), input);
   },
 };
+
+interface SlurmJob extends RecordedJob {
+  readonly name: string;
+  readonly tenant: string;
+  readonly priority: number;
+  readonly arrivalMillis: number;
+  readonly estimateMillis: number | undefined;
+}
 
 const REPEATED = "rows with the same JobID, Submit and Start count as one job";
 
@@ -86,6 +103,7 @@ function checkColumns(row: Row, path: string, { builder }: TraceInput): void {
       : "without the column Eligible, a job arrives at Submit: its dependencies and its begin " +
         "time are ignored",
   );
+  if (!has("priority")) builder.notes.add("without the column Priority, all jobs have the same");
   if (!has("start", "end")) {
     builder.notes.add("without Start and End, each job is assumed to have started at its arrival");
   }
@@ -96,7 +114,7 @@ function firstOf(row: Row, ...columns: string[]): string {
 }
 
 /** @returns null if it is outside of the period. Errors: throws Unreadable. */
-function addJob(row: Row, { builder }: TraceInput): RecordedJob | null {
+function jobOf(row: Row, { builder }: TraceInput): SlurmJob | null {
   const name = firstOf(row, "jobid") || row.name("jobidraw");
   const submitMillis = requiredTime(row, "submit");
   const eligibleMillis = Math.max(submitMillis, optionalTime(row, "eligible") ?? 0);
@@ -104,57 +122,89 @@ function addJob(row: Row, { builder }: TraceInput): RecordedJob | null {
   const recorded = row.has("start") ? requiredTime(row, "start", `job ${name} never ran`) : null;
   const durationMillis = durationOf(row, name, recorded ?? 0);
   const startMillis = recorded ??
-    (row.has("end") ? requiredTime(row, "end") - durationMillis : eligibleMillis);
+    (optionalTime(row, "end") ?? eligibleMillis + durationMillis) - durationMillis;
   // A job that is cancelled in the queue gets that time as its start.
   const isUnallocated = row.has("alloctres") && row.text("alloctres") === "" &&
     durationMillis === 0;
   if (isUnallocated || row.text("nodelist") === "None assigned") {
-    throw new Unreadable(`job ${name} never ran`);
+    throw new Omitted(`job ${name} never ran`);
   }
-  const { nodes, share, isUneven } = requestOf(row, name);
+  const { isUneven, ...request } = requestOf(row, name);
   if (isUneven) {
     builder.notes.add(
       "some jobs request more GPUs than they had: a number that is not a multiple of the job's " +
         "nodes is rounded up to one",
     );
   }
-  const [cpuMilli, memoryBytes, gpus] = share;
   if (firstOf(row, "alloctres", "reqtres") === "") {
-    builder.notes.add("jobs without AllocTRES request neither memory nor GPUs");
+    builder.notes.add(
+      "without AllocTRES, jobs have only the memory of ReqMem and the GPUs of AllocGRES",
+    );
   }
   if (["user", "account", "partition"].some((column) => row.text(column).endsWith("+"))) {
     builder.notes.add("sacct has cut off names that end with +; --parsable2 prints them whole");
   }
-  builder.addPod({
+  return {
+    ...request,
     name,
-    count: nodes,
-    gang: nodes > 1 ? builder.newGang(name) : undefined,
     tenant: firstOf(row, "user", "account"),
-    cpuMilli,
-    memoryBytes,
-    ...(gpus > 0 && { gpu: { count: gpus, milli: GPU_MILLI, models: [] } }),
+    priority: row.optionalWhole("priority") ?? 0,
     arrivalMillis: eligibleMillis,
-    durationMillis,
     estimateMillis: limitOf(row),
-  });
-  return { nodes, share, startMillis, endMillis: startMillis + durationMillis };
+    startMillis,
+    endMillis: startMillis + durationMillis,
+  };
+}
+
+/** Slurm's priorities exceed those of Kubernetes, so their ranks are used. They evict no job. */
+function addPods(
+  jobs: readonly SlurmJob[],
+  nodes: readonly NodeRow[],
+  { builder }: TraceInput,
+): void {
+  const priorities = Float64Array.from(new Set(jobs.map(({ priority }) => priority))).sort();
+  const ranks = new Map(Array.from(priorities, (priority, rank) => [priority, rank]));
+  // Slurm writes the models in lower case.
+  const offered = [...new Set(nodes.flatMap(({ gpus }) => gpus?.model ?? []))];
+  const spelt = (model: string) => offered.find((it) => it.toLowerCase() === model) ?? model;
+  const sizes = [...new Map(nodes.map(shareOf).map((size) => [size.join(), size])).values()];
+  for (const { nodes: count, share, model, startMillis, endMillis, priority, ...job } of jobs) {
+    const [cpuMilli, memoryBytes, gpus] = share;
+    const fitsTwice = (size: Share) => share.every((amount, at) => 2 * amount <= size[at]);
+    builder.addPod({
+      ...job,
+      count,
+      gang: count > 1 ? builder.newGang(job.name) : undefined,
+      isApart: count > 1 && sizes.some(fitsTwice),
+      priority: ranks.get(priority),
+      mayPreempt: false,
+      cpuMilli,
+      memoryBytes,
+      gpu: gpuDemandOf(gpus, model && spelt(model)),
+      durationMillis: endMillis - startMillis,
+    });
+  }
+}
+
+function shareOf({ allocatable, gpus }: NodeRow): Share {
+  return [allocatable.cpuMilli, allocatable.memoryBytes, gpus?.count ?? 0];
 }
 
 /** Elapsed is preferred: local times jump when daylight saving time starts or ends. */
 function durationOf(row: Row, name: string, startMillis: number): number {
-  const endMillis = row.has("end") ? requiredTime(row, "end", `job ${name} had not ended`) : null;
   const seconds = row.optionalWhole("elapsedraw");
   if (seconds !== null) return seconds * 1000;
-  if (endMillis === null || row.text("elapsed") !== "") return spanOf(row, "elapsed");
+  if (!row.has("end") || row.text("elapsed") !== "") return spanOf(row, "elapsed");
+  const endMillis = requiredTime(row, "end", `job ${name} had not ended`);
   if (endMillis < startMillis) throw new Unreadable(`job ${name} ended before it started`);
   return endMillis - startMillis;
 }
 
-/** @returns undefined if the records don't have it */
+/** @returns undefined if the records have no limits; Infinity = unlimited or unknown */
 function limitOf(row: Row): number | undefined {
+  if (!row.has("timelimit") && !row.has("timelimitraw")) return undefined;
   const text = firstOf(row, "timelimit", "timelimitraw");
-  if (/^unlimited$/i.test(text)) return Infinity;
-  if (/^(|partition_limit|invalid)$/i.test(text)) return undefined;
+  if (/^(|unlimited|partition_limit|invalid)$/i.test(text)) return Infinity;
   return row.text("timelimit") === ""
     ? row.whole("timelimitraw") * 60_000
     : spanOf(row, "timelimit");
@@ -174,12 +224,14 @@ function spanOf(row: Row, column: string): number {
 function requestOf(
   row: Row,
   name: string,
-): Pick<RecordedJob, "nodes" | "share"> & { readonly isUneven: boolean } {
+): Pick<RecordedJob, "nodes" | "share" | "model"> & { readonly isUneven: boolean } {
   const text = firstOf(row, "alloctres", "reqtres");
   if (text.endsWith("+")) {
     throw new Unreadable(`the TRES of job ${name} are cut off; ${JOBS.advice}`);
   }
-  const tres = new Map(text.split(",").map((it) => it.split("=") as [string, string]));
+  const tres = new Map(
+    (text || gresOf(row)).split(",").map((it) => it.split("=") as [string, string]),
+  );
   const count = (key: string) => amountOf(key, tres.get(key) ?? "0", 1);
   // A job can get more than it requests, such as all CPUs of an exclusive node.
   const allocated = (key: string, ...columns: string[]) =>
@@ -192,14 +244,33 @@ function requestOf(
   // `gres/gpu` is the sum of those with a model, if the cluster records it.
   const byModel = [...tres.keys()].filter((key) => key.startsWith("gres/gpu:"));
   const gpus = count("gres/gpu") || byModel.reduce((sum, key) => sum + count(key), 0);
-  const memoryBytes = amountOf("mem", tres.get("mem") ?? "0", MEBIBYTE);
+  const memoryBytes = text === ""
+    ? memoryOf(row, nodes, cpus)
+    : amountOf("mem", tres.get("mem") ?? "0", MEBIBYTE);
   const perNode = (amount: number) => Math.floor(amount / nodes);
   const gpusPerNode = Math.ceil(gpus / nodes);
   if (gpusPerNode > MAX_GPUS) {
     throw new Unreadable(`job ${name} has over ${MAX_GPUS} GPUs per node`);
   }
   const share: Share = [perNode(1000 * cpus), perNode(memoryBytes), gpusPerNode];
-  return { nodes, share, isUneven: gpusPerNode * nodes > gpus };
+  // A job that got several models did not ask for one.
+  const model = byModel.length === 1 ? byModel[0].slice("gres/gpu:".length).toLowerCase() : "";
+  return { nodes, share, model, isUneven: gpusPerNode * nodes > gpus };
+}
+
+/** Earlier versions of Slurm print `gpu:a100:8`. @returns it as TRES */
+function gresOf(row: Row): string {
+  if (!row.has("allocgres") && row.text("reqgres") !== "") {
+    throw new Unreadable(`ReqGRES does not show the GPUs that a job got; ${JOBS.advice}`);
+  }
+  return row.text("allocgres").replace(/([^,]+):(\d+)(?=,|$)/g, "gres/$1=$2");
+}
+
+/** ReqMem is for the whole job; with the suffix `n` for each node, with `c` for each CPU. */
+function memoryOf(row: Row, nodes: number, cpus: number): number {
+  const [, amount, per] = /^(.*?)([nc?]?)$/s.exec(row.text("reqmem"))!;
+  return amountOf("ReqMem", amount || "0", MEBIBYTE) *
+    (per === "n" ? nodes : per === "c" ? cpus : 1);
 }
 
 const MAX_GPUS = 32;
@@ -219,20 +290,34 @@ function amountOf(key: string, text: string, unit: number): number {
 }
 
 /** Equal nodes that every pod fits on, and as many as the recorded schedule needed. */
-function addNodes(jobs: readonly RecordedJob[], { builder, machines }: TraceInput): void {
+function addNodes(jobs: readonly RecordedJob[], { builder, machines }: TraceInput): NodeRow[] {
   const most = (of: (job: RecordedJob) => number) => jobs.reduce((a, b) => Math.max(a, of(b)), 0);
   const size = [0, 1, 2].map((at) => most(({ share }) => share[at]));
-  const count = machines ?? nodesNeeded(jobs, size);
-  const [cpuMilli, memoryBytes, gpus] = size;
-  const amounts = { cpuMilli, memoryBytes: memoryBytes || UNPUBLISHED_MEMORY_BYTES };
-  for (let at = 0; at < count; at++) {
-    builder.addNode(
-      nodeOf(`node-${at}`, amounts, gpus > 0 ? { gpus: { count: gpus, model: "" } } : {}),
+  const needed = nodesNeeded(jobs, size);
+  const count = machines ?? needed.length;
+  const models = new Set(needed.filter(Boolean));
+  if (machines !== null && models.size > 1) {
+    throw new StartupError(
+      "the jobs need several models of GPUs; set --nodes instead of --machines",
     );
   }
+  const [cpuMilli, memoryBytes, gpus] = size;
+  const amounts = { cpuMilli, memoryBytes: memoryBytes || UNPUBLISHED_MEMORY_BYTES };
+  const [other = ""] = models.size === 1 ? models : [];
+  const nodes = Array.from(
+    { length: count },
+    (_, at) =>
+      nodeOf(
+        `node-${at}`,
+        amounts,
+        gpus > 0 ? { gpus: { count: gpus, model: needed[at] || other } } : {},
+      ),
+  );
+  for (const node of nodes) builder.addNode(node);
   const memory = memoryBytes === 0 ? "" : `, ${Math.round(memoryBytes / GIBIBYTE)} GiB`;
   builder.notes.add(
     `sacct does not describe nodes: there are ${count}, each as large as the largest requests ` +
       `(${cpuMilli / 1000} CPUs${memory}, ${gpus} GPUs); --nodes reads the real ones from a table`,
   );
+  return nodes;
 }

@@ -6,7 +6,7 @@
  */
 import { StartupError } from "../../../machine/startup_error.ts";
 import { ProcessorPool } from "./processor_pool.ts";
-import { fileNamed, readOrSkip, Unreadable } from "./table.ts";
+import { fileNamed, Omitted, readOrSkip, Unreadable } from "./table.ts";
 import type { TraceFormat } from "./trace_format.ts";
 import { readLines } from "./trace_lines.ts";
 import type { WorkloadBuilder } from "./workload_builder.ts";
@@ -16,6 +16,7 @@ const LOG = fileNamed(".swf");
 const FIELDS = 18;
 /** Statuses of the parts of a job that was checkpointed; it also has a line as a whole. */
 const PARTIAL = [2, 3, 4];
+const CANCELLED = 5;
 
 interface Log {
   /** Numbers of the header, by their names in lower case. */
@@ -27,6 +28,7 @@ interface Log {
 
 export const swf: TraceFormat = {
   title: "the Standard Workload Format",
+  lacksNodes: true,
   tables: [LOG],
   assumptions: ["memory, queues and partitions are ignored"],
   async read(input) {
@@ -37,7 +39,9 @@ export const swf: TraceFormat = {
     await readLog(file, log, builder);
     const { header, pool, overdue } = log;
     if (overdue > 0) {
-      builder.notes.add(`jobs that ran longer than they requested (${overdue}) are not cut short`);
+      builder.notes.add(
+        `jobs that ran longer than they requested (${overdue}) keep their run time`,
+      );
     }
     const processors = header.get("maxprocs") ?? header.get("maxnodes");
     pool.addMachine(processors, `${file} has no header line "; MaxProcs: N"`);
@@ -72,19 +76,19 @@ function readLine(text: string, log: Log, builder: WorkloadBuilder): void {
   if (PARTIAL.includes(status)) return;
   const processors = Math.ceil(requested > 0 ? requested : allocated);
   const unknown = submit < 0 ? "submit time" : run < 0 ? "run time" : processors > 0 ? "" : "size";
-  if (unknown !== "") throw new Unreadable(`the ${unknown} of job ${texts[0]} is unknown`);
+  if (unknown !== "") throw new Omitted(`the ${unknown} of job ${texts[0]} is unknown`);
+  if (status === CANCELLED && run === 0) throw new Omitted(`job ${texts[0]} never ran`);
   const arrivalMillis = Math.round(((log.header.get("unixstarttime") ?? 0) + submit) * 1000);
   if (!builder.isInPeriod(arrivalMillis)) return;
   if (estimate > 0 && run > estimate) log.overdue++;
   const hasPredecessor = Number(texts[16]) > 0;
-  if (hasPredecessor) {
-    builder.notes.add("a job waits for the end of its preceding job; think times are ignored");
-  }
+  if (hasPredecessor) builder.notes.add("a job waits for its preceding job and its think time");
   log.pool.addJob({
     name: texts[0],
     tenant: texts[11] === "-1" ? undefined : `user-${texts[11]}`,
     processors,
     after: hasPredecessor ? [texts[16]] : undefined,
+    thinkMillis: hasPredecessor ? Math.round(1000 * Math.max(0, field(18))) : undefined,
     arrivalMillis,
     durationMillis: Math.round(run * 1000),
     estimateMillis: estimate > 0 ? Math.round(estimate * 1000) : undefined,

@@ -21,6 +21,8 @@ export interface TableLayout {
    * no quote in its header, quotes are then ordinary characters.
    */
   readonly freeText?: readonly string[];
+  /** True if the publisher documents that values can be missing; such rows are skipped. */
+  readonly hasGaps?: true;
   /** How to get a file with these columns; it is part of the error for other files. */
   readonly advice?: string;
   /** Other names of columns in a header. The first one counts if the column itself is missing. */
@@ -43,8 +45,13 @@ export function fileNamed(name: string): TableLayout {
   return { name, columns: [], required: [], hasHeader: false };
 }
 
-/** Reason why a row is skipped. */
+/** Reason why a row can't be used. */
 export class Unreadable extends Error {}
+
+/** A reason that the documentation of a format gives; see `SkippedRow.isExpected`. */
+export class Omitted extends Unreadable {}
+
+class EmptyCell extends Unreadable {}
 
 /** Reads one record, and reports it as skipped if that throws Unreadable or SyntaxError. */
 export function readOrSkip(
@@ -52,12 +59,15 @@ export function readOrSkip(
   line: number,
   onSkipped: (row: SkippedRow) => void,
   read: () => void,
+  hasGaps = false,
 ): void {
   try {
     read();
   } catch (error) {
     if (!(error instanceof Unreadable) && !(error instanceof SyntaxError)) throw error;
-    onSkipped({ file, line, reason: error.message.replace(/^line \d+: /, "") });
+    const isExpected = error instanceof Omitted || hasGaps && error instanceof EmptyCell;
+    const reason = error.message.replace(/^line \d+: /, "");
+    onSkipped({ file, line, reason, ...isExpected && { isExpected } });
   }
 }
 
@@ -96,11 +106,11 @@ export class Row {
   }
 
   name(column: string): string {
-    return this.text(column) || fail(`${column} is empty`);
+    return this.text(column) || failEmpty(column);
   }
 
   number(column: string): number {
-    return this.optionalNumber(column) ?? fail(`${column} is empty`);
+    return this.optionalNumber(column) ?? failEmpty(column);
   }
 
   /** null if the column or its value is missing. */
@@ -147,7 +157,7 @@ export class Row {
 
   /** An integer. */
   whole(column: string): number {
-    return this.optionalWhole(column) ?? fail(`${column} is empty`);
+    return this.optionalWhole(column) ?? failEmpty(column);
   }
 
   optionalWhole(column: string): number | null {
@@ -177,6 +187,10 @@ function plainNumber(text: string, hasDecimalCommas: boolean): string {
     : /^-?[1-9]\d{0,2}(?:,\d{3})+(?:\.\d+)?$/;
   const joined = groups.test(plain) ? plain.replaceAll(hasDecimalCommas ? "." : ",", "") : plain;
   return hasDecimalCommas ? joined.replace(",", ".") : joined;
+}
+
+function failEmpty(column: string): never {
+  throw new EmptyCell(`${column} is empty`);
 }
 
 function fail(message: string): never {
@@ -210,7 +224,7 @@ export async function readTable(
   onSkipped: (row: SkippedRow) => void,
 ): Promise<void> {
   const attempt = (line: number, makeRow: () => Row) =>
-    readOrSkip(file, line, onSkipped, () => onRow(makeRow()));
+    readOrSkip(file, line, onSkipped, () => onRow(makeRow()), layout.hasGaps);
   const places = placesOf(layout);
   if (/\.parquet$/i.test(file)) {
     const { readParquet } = await import("./parquet.ts");
@@ -252,7 +266,9 @@ function rowReader(
       if (line <= headerLine || isBlank(text, separator)) continue;
       attempt(line, () => {
         const fields = split(text);
-        if (TOTALS.test(fields.find((field) => field !== "") ?? "")) fail("it contains totals");
+        if (TOTALS.test(fields.find((field) => field !== "") ?? "")) {
+          fail("it contains totals; delete it");
+        }
         return new Row(columns, fields, hasDecimalCommas);
       });
     }
@@ -291,7 +307,7 @@ function findHeader(lines: readonly string[], layout: TableLayout): Dialect | nu
       if (missing(required, columns).length > 0) continue;
       const split = freeText !== undefined && separator === "|" && !line.includes('"')
         ? unquotedSplitter(line.split("|").map(columnName), layout)
-        : (line: string) => fieldsOf(line, separator);
+        : checkedSplitter(fieldsOf(line, separator), separator, layout);
       return { separator, columns, headerLine: at + 1, split };
     }
     const split = alignedSplitter(lines[at + 1] ?? "");
@@ -301,6 +317,26 @@ function findHeader(lines: readonly string[], layout: TableLayout): Dialect | nu
     }
   }
   return null;
+}
+
+/** Rejects the rows in which a value can't be assigned to one column. */
+function checkedSplitter(
+  header: readonly string[],
+  separator: string,
+  { columns, synonyms = {} }: TableLayout,
+): Dialect["split"] {
+  const known = [...columns, ...Object.values(synonyms).flat()];
+  const repeated = header.map(columnName).find((it, at, all) =>
+    all.indexOf(it) < at && known.includes(it)
+  );
+  return (line) => {
+    if (repeated !== undefined) fail(`the header has two columns ${repeated}`);
+    const fields = fieldsOf(line, separator);
+    if (fields.length > header.length && fields.slice(header.length).join("").trim() !== "") {
+      fail(`it has ${fields.length} fields, but the header has ${header.length}`);
+    }
+    return fields;
+  };
 }
 
 /** @param rule the line below the header. @returns null unless it has dashes below each column */

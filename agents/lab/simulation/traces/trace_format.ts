@@ -12,6 +12,8 @@ export interface TraceFormat {
   readonly assumptions?: readonly string[];
   /** True if `workload` of its input selects a part. */
   readonly hasWorkloads?: true;
+  /** True if it lacks its nodes, so that `machines` of its input applies. */
+  readonly lacksNodes?: true;
   /** Errors: rejects with StartupError, TextFileError, SyntaxError. */
   readonly read: (input: TraceInput) => Promise<void>;
 }

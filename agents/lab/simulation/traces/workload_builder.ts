@@ -8,6 +8,7 @@ import {
   type NodeRow,
   type PodSpecRow,
   type ScalarAmount,
+  sortByName,
 } from "../../../../scheduler/mod.ts";
 import { StartupError } from "../../../machine/startup_error.ts";
 import { SeededRandom } from "../random.ts";
@@ -26,6 +27,8 @@ const PODS_PER_NODE = 1001;
 /** The maximum that fits into a process, including a copy in each thread of an experiment. */
 const MAX_PODS = 10_000_000;
 const RANDOM_STEPS = 2 ** 30;
+const HOSTNAME = "kubernetes.io/hostname";
+const GANG_LABEL = "gang";
 
 export interface Amounts {
   readonly cpuMilli: number;
@@ -37,10 +40,15 @@ export interface Amounts {
 export interface TracedPod
   extends
     Amounts,
-    Pick<SimulatedPod, "gang" | "minPods" | "tenant" | "isSpot" | "estimateMillis" | "after"> {
+    Pick<SimulatedPod, "gang" | "minPods" | "tenant" | "isSpot" | "estimateMillis" | "after">,
+    Pick<SimulatedPod, "thinkMillis" | "isExtra" | "resizeMillis"> {
   readonly name: string;
   readonly gpu?: GpuDemand;
   readonly priority?: number;
+  /** False if its priority only orders the queue; absent = true. */
+  readonly mayPreempt?: boolean;
+  /** True if each pod of its gang needs another node. */
+  readonly isApart?: boolean;
   readonly labels?: Labels;
   /** `labels` of `SimulatedPod`. */
   readonly jobLabels?: Labels;
@@ -78,11 +86,9 @@ export class WorkloadBuilder {
   /** The first and the last arrival outside of the period. */
   readonly #omitted = { fromMillis: Infinity, toMillis: -Infinity };
   readonly #options: ReadOptions;
-  readonly #random: SeededRandom;
 
   constructor(options: ReadOptions = { part: 1, seed: 1 }) {
     this.#options = options;
-    this.#random = new SeededRandom(options.seed);
   }
 
   readonly skip = (row: SkippedRow): void => void this.#skipped.push(row);
@@ -126,8 +132,20 @@ export class WorkloadBuilder {
     if (this.keepsName(node.name)) this.#nodes.push(node);
   }
 
-  changeNode(change: NodeChange): void {
-    if (this.keepsName(change.name)) this.#nodeChanges.push(change);
+  /**
+   * Adds the history of nodes, without the events that change nothing.
+   * @param events sorted by time
+   * @param isInitial true if the first event of a node means that it exists from the start
+   */
+  addNodeEvents(events: readonly NodeChange[], isInitial: (event: NodeChange) => boolean): void {
+    const states = new Map<string, string>();
+    for (const event of events) {
+      const [{ name, node }, state] = [event, JSON.stringify(event.node)];
+      if (!this.keepsName(name) || states.get(name) === state) continue;
+      if (node !== null && !states.has(name) && isInitial(event)) this.#nodes.push(node);
+      else this.#nodeChanges.push(event);
+      states.set(name, state);
+    }
   }
 
   /** Errors: throws Unreadable if the pod differs from its gang. */
@@ -150,6 +168,9 @@ export class WorkloadBuilder {
       ...(tenant && { tenant }),
       ...(isSpot && { isSpot }),
       ...(after && { after }),
+      ...(pod.thinkMillis && { thinkMillis: pod.thinkMillis }),
+      ...(pod.isExtra && { isExtra: true }),
+      ...(pod.resizeMillis !== undefined && { resizeMillis: pod.resizeMillis }),
       ...(jobLabels && { labels: jobLabels }),
     }, pod.sampledAs);
   }
@@ -176,17 +197,21 @@ export class WorkloadBuilder {
   ): void {
     if (!this.isInPeriod(pod.arrivalMillis)) return;
     for (let at = 0; at < count; at++) {
-      if (!(sampledAs ? this.keepsName(sampledAs) : this.#keeps(this.#random))) continue;
+      const own = count === 1 ? name : `${name}-${at}`;
+      if (!this.keepsName(sampledAs || own)) continue;
       if (this.#pods.length === MAX_PODS) {
         throw new StartupError(
           `the trace has more than ${MAX_PODS} pods; use a part of them, e.g. --sample 1`,
         );
       }
-      this.#pods.push({ name: count === 1 ? name : `${name}-${at}`, ...pod });
+      this.#pods.push({ name: own, ...pod });
     }
   }
 
-  /** Returns nodes and pods sorted by time. Errors: throws StartupError if the period is empty. */
+  /**
+   * Sorts by time, and then by name, so that the order of rows does not matter.
+   * Errors: throws StartupError if the period is empty.
+   */
   finish(): LoadedTrace {
     const { period } = this.#options;
     if (period && this.#pods.length === 0 && this.#omitted.toMillis > -Infinity) {
@@ -194,11 +219,9 @@ export class WorkloadBuilder {
         `no pod arrives in the period ${period.text}; the trace has ${formatPeriod(this.#omitted)}`,
       );
     }
-    const byTime = <T>(items: T[], timeOf: (item: T) => number) =>
-      items.sort((a, b) => timeOf(a) - timeOf(b));
     return {
       ...(this.notes.size > 0 && { assumptions: [...this.notes] }),
-      nodes: this.#nodes,
+      nodes: sortByName(this.#nodes, ({ name }) => name),
       ...(this.#nodeChanges.length > 0 && {
         nodeChanges: byTime(this.#nodeChanges, ({ atMillis }) => atMillis),
       }),
@@ -208,31 +231,31 @@ export class WorkloadBuilder {
     };
   }
 
-  #keeps(random: SeededRandom): boolean {
-    const { part } = this.#options;
-    return part >= 1 || random.below(RANDOM_STEPS) < part * RANDOM_STEPS;
-  }
-
   /** Depends only on the name, so that a node is kept with all its changes, a gang with all its pods. */
   keepsName(name: string): boolean {
+    if (!this.isPartial) return true;
     let seed = this.#options.seed;
     for (let at = 0; at < name.length; at++) seed = Math.imul(31, seed) + name.charCodeAt(at);
-    return this.#keeps(new SeededRandom(seed));
+    return new SeededRandom(seed).below(RANDOM_STEPS) < this.#options.part * RANDOM_STEPS;
   }
 
   /** Equal requests share an object, which the scheduler recognises. */
   #specOf(pod: TracedPod): PodSpecRow {
     const { cpuMilli, memoryBytes, ephemeralBytes = 0, scalars = [], gpu } = pod;
-    const { labels = EMPTY_SPEC.labels, priority = pod.isSpot ? SPOT_PRIORITY : 0 } = pod;
+    const { priority = pod.isSpot ? SPOT_PRIORITY : 0, mayPreempt = true } = pod;
+    const apart = pod.isApart ? apartFrom(pod.gang!) : null;
+    const labels = apart?.labels ?? pod.labels ?? EMPTY_SPEC.labels;
     const isPlain = scalars.length === 0 && gpu === undefined && labels === EMPTY_SPEC.labels;
     const rest = isPlain ? "" : JSON.stringify([scalars, gpu, labels]);
-    const key = `${cpuMilli} ${memoryBytes} ${ephemeralBytes} ${priority} ${rest}`;
+    const key = `${cpuMilli} ${memoryBytes} ${ephemeralBytes} ${priority} ${mayPreempt} ${rest}`;
     let spec = this.#specs.get(key);
     if (spec !== undefined) return spec;
     spec = {
       ...EMPTY_SPEC,
       labels,
       priority,
+      mayPreempt,
+      ...apart,
       requests: { cpuMilli, memoryBytes, ephemeralBytes, scalars },
       nonzeroCpuMilli: cpuMilli || EMPTY_SPEC.nonzeroCpuMilli,
       nonzeroMemoryBytes: memoryBytes || EMPTY_SPEC.nonzeroMemoryBytes,
@@ -241,6 +264,38 @@ export class WorkloadBuilder {
     this.#specs.set(key, spec);
     return spec;
   }
+}
+
+/** @param timeOf the first key; the name is the second */
+function byTime<T extends { readonly name: string }>(items: T[], timeOf: (item: T) => number): T[] {
+  items.sort((a, b) => timeOf(a) - timeOf(b));
+  for (let from = 0, to = 1; from < items.length; from = to++) {
+    while (to < items.length && timeOf(items[to]) === timeOf(items[from])) to++;
+    if (to - from === 1) continue;
+    sortByName(items.slice(from, to), ({ name }) => name).forEach((it, at) =>
+      items[from + at] = it
+    );
+  }
+  return items;
+}
+
+/** @returns the spec of a pod for a copy of its gang, which can share nodes with the original */
+export function specInCopy(spec: PodSpecRow, gang: string, copy: string): PodSpecRow {
+  if (spec.requiredAntiAffinity.length === 0) return spec;
+  const isApart = spec.labels[GANG_LABEL] === apartFrom(gang).labels[GANG_LABEL];
+  return isApart ? { ...spec, ...apartFrom(copy) } : spec;
+}
+
+/** An anti-affinity between the pods of a gang. */
+function apartFrom(gang: string): Pick<PodSpecRow, "labels" | "requiredAntiAffinity"> {
+  const value = `job-${gang.replace(/[^\w-]/g, ".")}-pod`;
+  const selector = [{ key: GANG_LABEL, operator: "In", values: [value] }] as const;
+  return {
+    labels: { [GANG_LABEL]: value },
+    requiredAntiAffinity: [
+      { topologyKey: HOSTNAME, namespaces: [], namespaceSelector: [], selector },
+    ],
+  };
 }
 
 /**
@@ -265,6 +320,6 @@ export function nodeOf(
     allocatable: { cpuMilli, memoryBytes, ephemeralBytes, scalars },
     allowedPods: PODS_PER_NODE,
     ...more,
-    labels: { "kubernetes.io/hostname": name, ...more.labels },
+    labels: { [HOSTNAME]: name, ...more.labels },
   };
 }

@@ -7,7 +7,7 @@ import type { NodeRow, PodSpecRow } from "../../../../scheduler/mod.ts";
 import { StartupError } from "../../../machine/startup_error.ts";
 import { SeededRandom } from "../random.ts";
 import type { RunResult } from "../run.ts";
-import { gpuMilliIn, gpuMilliOf, type Workload } from "../workload.ts";
+import { gpuMilliIn, gpuMilliOf, requestedPods, type Workload } from "../workload.ts";
 
 interface Resource {
   readonly name: string;
@@ -49,7 +49,7 @@ export function loadsOf(workload: Workload, copies = 1): Load[] {
   const loads = RESOURCES.flatMap(({ name, offered, requested }) => {
     const capacity = capacityOf(workload, offered) / copies;
     let [ending, endless] = [0, 0];
-    for (const { spec, durationMillis, arrivalMillis } of pods) {
+    for (const { spec, durationMillis, arrivalMillis } of requestedPods(pods)) {
       if (durationMillis === null) endless += requested(spec) * (lastMillis - arrivalMillis);
       else ending += requested(spec) * durationMillis;
     }
@@ -178,13 +178,14 @@ function jobSizesOf(pods: Workload["pods"]): Map<PodSpecRow, number> {
 }
 
 /** The number of equal pods that fit on an empty node, by resources, GPU model and node selector. */
-function slotsFor(spec: PodSpecRow, node: NodeRow): number {
+export function slotsFor(spec: PodSpecRow, node: NodeRow): number {
   const { gpu, nodeSelector, requests } = spec;
   if (gpu?.models.length && !gpu.models.includes(node.gpus?.model ?? "")) return 0;
   if (Object.entries(nodeSelector ?? {}).some(([key, it]) => node.labels[key] !== it)) return 0;
   const scalarOf = (name: string) => node.allocatable.scalars.find((it) => it.name === name);
   return Math.floor(Math.min(
-    node.allowedPods,
+    // In a trace, an anti-affinity keeps the pods of a gang apart.
+    spec.requiredAntiAffinity.length > 0 ? 1 : node.allowedPods,
     ...RESOURCES.map((it) => it.requested(spec) ? it.offered(node) / it.requested(spec) : Infinity),
     ...requests.scalars.map(({ name, amount }) => (scalarOf(name)?.amount ?? 0) / (amount || 1)),
   ));

@@ -8,8 +8,15 @@ import { linkedGroups } from "../engine/dependencies.ts";
 import { type EstimateFactors, withEstimates } from "./estimates.ts";
 import type { ModelSource } from "../model/loaded_model.ts";
 import { SeededRandom } from "../random.ts";
+import { specInCopy } from "../traces/workload_builder.ts";
 import { type JobWindow, withWindow } from "./window.ts";
-import { gpuMilliIn, gpuMilliOf, type SimulatedPod, type Workload } from "../workload.ts";
+import {
+  gpuMilliIn,
+  gpuMilliOf,
+  requestedPods,
+  type SimulatedPod,
+  type Workload,
+} from "../workload.ts";
 
 /**
  * Random pods of the workload, which arrive once per second and never end.
@@ -19,9 +26,10 @@ export function resample(workload: Workload, demandPercent: number, seed: number
   const random = new SeededRandom(seed);
   const capacity = workload.nodes.reduce((sum, node) => sum + gpuMilliIn(node), 0);
   const target = capacity * demandPercent / 100;
-  const all = jobsOf(workload.pods);
+  const pods = requestedPods(workload.pods);
+  const all = jobsOf(pods);
   const jobs = random.shuffled(all);
-  let demand = demandOf(workload.pods);
+  let demand = demandOf(pods);
   const hasGpuPods = demand > 0;
   while (demand > target) demand -= demandOf(jobs.splice(random.below(jobs.length), 1)[0]);
   for (let copy = 0; demand < target && hasGpuPods; copy++) {
@@ -45,6 +53,7 @@ export function resample(workload: Workload, demandPercent: number, seed: number
     quotas: workload.quotas,
     isPreemptive: workload.isPreemptive,
     costs: workload.costs,
+    skippedRows: workload.skippedRows,
     isSampled: true,
     isUntimed: true,
   };
@@ -65,7 +74,7 @@ function copyOf({ firstNode: _, ...pod }: SimulatedPod, copy: number): Simulated
   return {
     ...pod,
     name: rename(name),
-    ...(gang && { gang: rename(gang) }),
+    ...(gang && { gang: rename(gang), spec: specInCopy(pod.spec, gang, rename(gang)) }),
     ...(controller && { controller: rename(controller) }),
     ...(after && { after: after.map(rename) }),
   };

@@ -47,7 +47,7 @@ Deno.test("tables need no GPUs, and an error names the column that is missing", 
     "arrival,duration": /contains no column gpus or cpus/,
   };
   for (const [header, error] of Object.entries(lacking)) {
-    await assert.rejects(load([header, "1,1,1,1"]), error);
+    await assert.rejects(load([header, "1,1"]), error);
   }
 });
 
