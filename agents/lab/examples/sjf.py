@@ -1,5 +1,5 @@
-"""Shortest job first: balsa simulate --policy sjf.py, or balsa up --policy sjf.py."""
+"""Shortest job first, within each priority: balsa simulate --policy sjf.py."""
 
 
 def order(job):
-    return job.estimate_millis
+    return -job.priority, job.estimate_millis

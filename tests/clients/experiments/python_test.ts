@@ -49,7 +49,7 @@ with Environment(sys.argv[1:]) as env:
     cluster, info = env.reset(seed=42)
     total, terminated, truncated = 0, False, False
     while not (terminated or truncated):
-        jobs = sorted(cluster.pending(), key=lambda job: (job.estimate_millis, job.id))
+        jobs = sorted(cluster.pending(), key=lambda job: (-job.priority, job.estimate_millis, job.id))
         cluster, reward, terminated, truncated, info = env.step(jobs)
         total += reward
     print(json.dumps({"reward": total, "truncated": truncated, **info}))
