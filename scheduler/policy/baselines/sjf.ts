@@ -3,7 +3,11 @@ import type { QueuePolicy } from "../queue_policy.ts";
 
 export default function sjf(): QueuePolicy {
   return {
-    order: (job) => [-job.priority, job.estimateMillis],
+    // The same order as `[-priority, estimate]`, but numbers are faster to compare.
+    order: (job) =>
+      job.priority === 0
+        ? job.estimateMillis
+        : [-job.priority * Infinity, -job.priority, job.estimateMillis],
     schedule(cluster) {
       for (const job of cluster.fitting()) cluster.start(job);
     },
