@@ -2,18 +2,18 @@
 import { findKind } from "../../api/resources.ts";
 import { ApiError } from "../../api/status.ts";
 import type { Client } from "../../client/client.ts";
+import { isAdmissionFailure } from "../../client/write_at_start.ts";
 import { applyObject, UnknownKind, Unusable } from "./apply_objects.ts";
 import type { Entry } from "./manifest_records.ts";
 import { CHART, typeOf } from "./object_reference.ts";
 import type { Declared, ManifestFile } from "./plan_manifests.ts";
 
-const DEFINITION = "apiextensions.k8s.io/CustomResourceDefinition";
-/** An operator can create its definitions when it runs. */
-const OPERATORS = ["apps/Deployment", "apps/DaemonSet", "apps/StatefulSet", "batch/Job"];
+/** These can change the fields of a custom kind. */
+const DEFINING = [CHART, "apiextensions.k8s.io/CustomResourceDefinition"];
 /** The groups of Kubernetes that no definition can extend. */
 const BUILT_IN_GROUP = /^[^.]*\/[^/]*$/;
 /** Rejections as invalid that another object of the file can resolve. */
-const CAUSED_BY_OTHERS = /already allocated|ValidatingAdmissionPolicy/;
+const CAUSED_BY_OTHERS = /already allocated/;
 
 interface Outcome {
   readonly applied: (readonly [Declared, Entry])[];
@@ -27,12 +27,12 @@ export async function applyFile(
   { client, warn }: { readonly client: Client; readonly warn: (message: string) => void },
 ): Promise<Outcome> {
   const outcome: Outcome = { applied: [], problems: [] };
-  const types = new Set(content.objects.map(({ reference }) => typeOf(reference)));
+  const defines = content.objects.some(({ reference }) => DEFINING.includes(typeOf(reference)));
   const placeOf = ({ line, reference: { kind, name } }: Declared) =>
     `line ${line}: ${kind || "object"} ${name}`;
   for (const one of due.length > 1 ? due : []) {
-    const error = await check(one, types, client);
-    if (error === null || !isErrorOfText(error, one, types)) continue;
+    const error = await check(one, client);
+    if (error === null || !isErrorOfText(error, one, defines)) continue;
     outcome.problems.push(`${placeOf(one)}: ${error.message}`);
   }
   for (const one of outcome.problems.length === 0 ? due : []) {
@@ -44,39 +44,28 @@ export async function applyFile(
   return outcome;
 }
 
-/** If its file might create its namespace, an object is checked in one that always exists. */
-async function check(
-  { object }: Declared,
-  types: ReadonlySet<string>,
-  client: Client,
-): Promise<Error | null> {
+/** An object whose namespace does not exist yet is checked in one that always does. */
+async function check({ object }: Declared, client: Client): Promise<Error | null> {
   const attempt = (metadata: typeof object.metadata) =>
     applyObject(client, { ...object, metadata }, { dryRun: true, warn: () => {} })
       .then(() => null, rejectionOf);
   const error = await attempt(object.metadata);
-  if (!lacksNamespace(error) || !(types.has("/Namespace") || types.has(CHART))) return error;
+  if (!(error instanceof ApiError && error.status.details?.kind === "namespaces")) return error;
   return await attempt({ ...object.metadata, namespace: "kube-public" });
 }
 
 /**
- * False if another object of its file might resolve the error: a definition, a quota, a webhook.
- * @param types of the file's objects
+ * False if the object might wait for a kind, a namespace or a policy, which can in turn need the
+ * other objects of its file.
+ * @param defines whether the file can change custom kinds
  */
-function isErrorOfText(error: Error, { reference }: Declared, types: ReadonlySet<string>): boolean {
-  const defines = types.has(DEFINITION) || types.has(CHART);
-  if (error instanceof UnknownKind) {
-    const mightDefine = defines || OPERATORS.some((type) => types.has(type));
-    return !mightDefine || BUILT_IN_GROUP.test(typeOf(reference));
-  }
-  if (!(error instanceof ApiError) || lacksNamespace(error)) return true;
+function isErrorOfText(error: Error, { reference }: Declared, defines: boolean): boolean {
+  if (error instanceof UnknownKind) return BUILT_IN_GROUP.test(typeOf(reference));
+  if (!(error instanceof ApiError)) return true;
+  if (isAdmissionFailure(error)) return false;
   const [version, group = ""] = reference.apiVersion.split("/").reverse();
   if (defines && findKind(group, version, reference.kind) === undefined) return false;
   return [400, 422].includes(error.status.code!) && !CAUSED_BY_OTHERS.test(error.message);
-}
-
-function lacksNamespace(error: Error | null): boolean {
-  return error instanceof ApiError && error.reason === "NotFound" &&
-    error.status.details?.kind === "namespaces";
 }
 
 function rejectionOf(error: unknown): Error {

@@ -370,11 +370,6 @@ const ERRORS: Record<string, [text: string, problem: RegExp]> = {
     /spec.b: field not/,
   ],
   "a mistyped kind": [formatObjects([objectOf("apps/v1 Deploymnt", "a")]), /no kind Deploymnt/],
-  "an undefined kind": [formatObjects([objectOf("example.com/v1 Gadget", "a")]), /no kind Gadget/],
-  "a mistyped namespace": [
-    formatObjects([withMetadata(web(), { namespace: "shpo" })]),
-    /"shpo" not found/,
-  ],
   "a namespace that YAML reads as a number": [
     formatObjects([withMetadata(web(), { namespace: 2024 })]),
     /metadata.namespace must be a string/,
@@ -414,6 +409,24 @@ apiTest("a file can define the namespace, kind and fields of its own objects", a
     await server.write([widget, definitionOf("Widget", fields), SHOP]);
     assert.deepEqual({ ...(await server.find(widget))!.spec }, spec);
   }
+});
+
+apiTest("two files get the namespace and the kind that they need from each other", async (api) => {
+  const server = new Server(api);
+  const widget = objectOf("example.com/v1 Widget", "w", { spec: { a: "1" } });
+  const operator = withMetadata(web(), { namespace: "shop" });
+  server.files.set("b.yaml", formatObjects([definitionOf("Widget", ["a"]), operator]));
+  await server.write([SHOP, widget], 90);
+  assert.equal((await server.existing([widget, operator])).length, 2);
+  assert.deepEqual(await server.problems(), []);
+});
+
+apiTest("a file with an object that waits for its namespace removes nothing", async (api) => {
+  const server = new Server(api);
+  await server.write([settings("old")]);
+  await server.write([settings("a"), withMetadata(settings("old"), { namespace: "shpo" })], 60);
+  assert.deepEqual(await server.names(), ["a", "old"]);
+  assert.match((await server.problems()).join(), /"shpo" not found/);
 });
 
 apiTest("an operator starts before the kinds that it defines for its own file", async (api) => {
