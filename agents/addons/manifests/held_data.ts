@@ -7,11 +7,13 @@ import {
   namespaces,
   persistentVolumeClaims,
   persistentVolumes,
+  statefulSets,
 } from "../../api/resources.ts";
 import { ApiError } from "../../api/status.ts";
 import type { Client } from "../../client/client.ts";
 import { findServedKind } from "../../client/find_resource.ts";
 import type { ObjectReference } from "./object_reference.ts";
+import { hasTemplateOf } from "./plan_removal.ts";
 
 const DATA = [persistentVolumeClaims, persistentVolumes, namespaces, customResourceDefinitions];
 
@@ -68,6 +70,8 @@ export async function findHeld(
 ): Promise<ReadonlyMap<string, Holder>> {
   const find = finderOf(client);
   const held = new Map<string, Holder>();
+  // By default a StatefulSet doesn't own its claims, but its operator has their password.
+  const sets = (await listLive(client, statefulSets)).filter((x) => x.metadata.ownerReferences);
   for (const resource of DATA) {
     for (const data of await listLive(client, resource, { labelSelector })) {
       // A set ends a cycle of owners, and its iteration includes what is added meanwhile.
@@ -77,7 +81,9 @@ export async function findHeld(
         const holder = held.get(uid)!;
         holder.data.push(data);
         const { namespace = "", ownerReferences = [] } = holder.object?.metadata ?? {};
-        for (const owner of ownerReferences) {
+        const ofSets = sets.filter((set) => holder.object === data && hasTemplateOf(set, data))
+          .flatMap(({ metadata }) => metadata.ownerReferences!);
+        for (const owner of [...ownerReferences, ...ofSets]) {
           const object = held.get(owner.uid)?.object ?? await find({ ...owner, namespace });
           if (isEphemeral(data, object)) continue;
           const isSame = object?.metadata.uid === owner.uid;

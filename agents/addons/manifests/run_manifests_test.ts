@@ -440,6 +440,23 @@ apiTest("an operator starts before the kinds that it defines for its own file", 
   assert.deepEqual([await server.existing([widget]), await server.problems()], [["w"], []]);
 });
 
+apiTest("an operator's object stays if its StatefulSet has a claim without owner", async (api) => {
+  const server = new Server(api);
+  await server.client.create(customResourceDefinitions, definitionOf("Widget", ["a"]));
+  const [used, idle] = ["db", "idle"].map((name) => objectOf("example.com/v1 Widget", name));
+  await server.write([used, idle, settings("a")]);
+  const volumeClaimTemplates = [{ metadata: { name: "data" }, spec: claim("data").spec }];
+  for (const one of [used, idle]) {
+    const spec = { ...web().spec, serviceName: "db", volumeClaimTemplates };
+    const set = objectOf("apps/v1 StatefulSet", one.metadata.name!, { spec });
+    await server.create(ownedBy(set, (await server.find(one))!));
+  }
+  await server.create(claim("data-db-0"));
+  await server.write([settings("a")], 30);
+  assert.deepEqual(await server.existing([used, idle]), ["db"]);
+  assert.match((await server.kept()).join(), /^Widget default\/db: /);
+});
+
 apiTest("stopped pods stay stopped until their own object changes", async (api) => {
   const server = new Server(api, "s1");
   const replicas = async () => (await server.find(web()))!.spec.replicas;
