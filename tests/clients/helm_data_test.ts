@@ -11,7 +11,7 @@ import {
 import type { Client } from "../../agents/client/client.ts";
 import { observeKeptObjects } from "../../agents/operations/status/kept_objects.ts";
 import { GENERIC_TEMPLATE } from "../fakes/helm_model.ts";
-import { chart, claim, hook, objectOf, workload } from "../fakes/manifest_objects.ts";
+import { chart, claim, hook, objectOf, withMetadata, workload } from "../fakes/manifest_objects.ts";
 import { freePort } from "../free_port.ts";
 import { HELMS, startWithHelm, writeChart } from "../system/charts.ts";
 import { clientOf, makeDataDir } from "../system/cluster.ts";
@@ -93,6 +93,15 @@ const CASES: Record<string, (place: Place, major: number) => Promise<void>> = {
     await place.install([]);
     assert.deepEqual(await place.uids(), { data, login });
     assert.deepEqual(await place.kept(), ["data", "login"]);
+  },
+  /** Its template has the annotation, with an empty value. */
+  async annotated(place) {
+    const data = withMetadata(claim("data"), { annotations: { "helm.sh/resource-policy": "" } });
+    await place.install([data]);
+    const before = await place.uids();
+    await place.install([data, SETTINGS]);
+    await place.install([]);
+    assert.deepEqual(await place.uids(), before);
   },
   async renamed(place, major) {
     const objects = [claim("data"), LOGIN];

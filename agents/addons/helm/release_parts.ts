@@ -2,6 +2,8 @@
 import type { KubeObject } from "../../api/meta.ts";
 import { secrets } from "../../api/resources.ts";
 import type { Client } from "../../client/client.ts";
+import { findServedKind } from "../../client/find_resource.ts";
+import { patchUnowned } from "../manifests/apply_objects.ts";
 import { finderOf, findHeld, listLive } from "../manifests/held_data.ts";
 import {
   identitiesOf,
@@ -13,7 +15,7 @@ import {
 import type { ManifestObject } from "../manifests/plan_manifests.ts";
 import { hasKeepPolicy, POLICY } from "../manifests/plan_removal.ts";
 import { parseInSlices } from "../manifests/read_manifests.ts";
-import { mark, prepareRemoval } from "../manifests/remove_objects.ts";
+import { prepareRemoval } from "../manifests/remove_objects.ts";
 import {
   type HelmChart,
   isPartOf,
@@ -115,7 +117,12 @@ export async function protectRelease(
   const { kept, released } = await prepareRemoval(parts, originOf(chart), client);
   const staying = [...kept, ...released.map(({ object }) => object)]
     .filter((one) => parts.includes(one));
-  for (const one of staying) await mark(one, { [POLICY]: "keep" }, {}, client);
+  // Helm 4 reports a conflict if the chart has another value, and someone owns this one.
+  const body = { metadata: { annotations: { [POLICY]: "keep" } } };
+  for (const one of staying.filter((one) => !hasKeepPolicy(one))) {
+    const { name = "", namespace } = one.metadata;
+    await patchUnowned(client, (await findServedKind(client, one))!, { name, namespace }, body);
+  }
   await keepInRevision(last, staying.map(referenceTo), client);
 }
 

@@ -108,7 +108,7 @@ async function replaceableJob(client: Client, target: ObjectName): Promise<strin
 }
 
 /** A patch would own its fields, which would then stay after their removal from the file. */
-async function patchUnowned(
+export async function patchUnowned(
   client: Client,
   resource: Resource,
   target: ObjectName,
