@@ -47,12 +47,13 @@ export async function readRemoteCluster(config: RemoteStoreConfig): Promise<Stor
 }
 
 /**
- * A cluster can add IPv6 to its range, or move to that of another ServiceCIDR.
+ * A cluster can add IPv6 to its range, server by server, or move to that of another ServiceCIDR.
  * Errors: throws StartupError for any other range.
  */
 export function refuseOtherRange(cluster: StoredCluster | null, configured: string): void {
   const stored = cluster?.serviceRanges.get("kubernetes");
-  if (stored === undefined || configured.startsWith(`${stored},`)) return;
+  if (stored === undefined) return;
+  if (configured.startsWith(`${stored},`) || stored.startsWith(`${configured},`)) return;
   if (cluster!.serviceRanges.values().some((range) => range === configured)) return;
   throw new StartupError(
     `the Services of this cluster have the range ${stored}, not ${configured}`,
