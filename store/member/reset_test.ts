@@ -172,7 +172,7 @@ Deno.test("damaged files stay as they are, without consent and after the reset",
   const damaged = Deno.readFileSync(path);
   await assert.rejects(resetCluster(options, deps), /the log is damaged/);
   await assert.rejects(resetCluster(options, deps, () => Promise.reject(new Error("no"))), /no$/);
-  const { previous } = await resetCluster(options, deps, () => {});
+  const { previous } = (await resetCluster(options, deps, () => {}))!;
   assert.deepEqual(Deno.readFileSync(path.replace(options.dataDirectory, previous)), damaged);
 });
 
