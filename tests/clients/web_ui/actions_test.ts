@@ -16,6 +16,7 @@ import {
   type Operator,
   operatorTest,
   pageText,
+  whileHeld,
 } from "./operator.ts";
 
 const CAUSE = "kubernetes.io/change-cause";
@@ -63,6 +64,8 @@ interface Twins {
   /** Typed into the dialog; null = there is no dialog. */
   readonly value?: string | null;
   readonly result: string;
+  /** Opens the page that has the button; absent = that of the object. */
+  readonly open?: (page: Page, name: string) => Promise<void>;
   /** The part of the cluster that the action changes; absent = the object. */
   readonly read?: (kubectl: Kubectl, name: string) => Promise<Json>;
 }
@@ -93,6 +96,20 @@ async function jobsOf(kubectl: Kubectl, name: string): Promise<Json> {
     .map(({ metadata: { annotations, labels, ownerReferences }, spec }: Json) => (
       { annotations, labels, ownerReferences, spec }
     ));
+}
+
+/** Deployments whose pods select a label that no node has, or only a node with a taint. */
+const pendingOn = (disk: string) =>
+  from((name) =>
+    deploymentOf(name, 1).replace("containers:", `nodeSelector: {disk: ${disk}}\n      containers:`)
+  );
+
+const patchOfPods = (spec: object) =>
+  `patch deployment {} -p ${JSON.stringify({ spec: { template: { spec } } })}`;
+
+async function explain(page: Page, name: string): Promise<void> {
+  await open(page, `deployment/${name}`);
+  await click(page, ".problems a::-p-text(Explain)");
 }
 
 const WORKLOADS = ["Deployment", "StatefulSet", "DaemonSet"];
@@ -134,10 +151,36 @@ const TWINS: readonly Twins[] = [
     ...{ label: "Delete", kind: "Deployment", create: from((name) => deploymentOf(name, 1)) },
     ...{ command: "delete deployment {}", result: "Deleted." },
   },
+  {
+    ...{ label: "Resume", kind: "Deployment", command: "rollout resume deployment {}" },
+    async create(kubectl, names) {
+      await pendingOn("none")(kubectl, names);
+      for (const name of names) {
+        await kubectl.until(`get pods -l app=${name}`, (it) => /Pending/.test(it));
+      }
+      await kubectl.ok(`rollout pause deployment ${names.join(" ")}`);
+    },
+    result: "Resumed.",
+  },
+  {
+    ...{ label: "Remove selector", kind: "Deployment", create: pendingOn("none"), open: explain },
+    ...{ command: patchOfPods({ nodeSelector: { disk: null } }), result: "Changed." },
+  },
+  {
+    ...{ label: "Add toleration", kind: "Deployment", open: explain, result: "Changed." },
+    async create(kubectl, names) {
+      await kubectl.ok("label node hollow-1 disk=ssd");
+      await kubectl.ok("taint node hollow-1 gpu=true:NoSchedule");
+      await pendingOn("ssd")(kubectl, names);
+    },
+    command: patchOfPods({
+      tolerations: [{ key: "gpu", operator: "Equal", value: "true", effect: "NoSchedule" }],
+    }),
+  },
 ];
 
 async function ask(page: Page, label: string, value?: string): Promise<void> {
-  await click(page, `.bar .actions > button::-p-text(${label})`);
+  await click(page, `.actions > button::-p-text(${label})`);
   await page.waitForSelector("dialog button.main:enabled");
   if (value !== undefined) await page.locator("dialog input").fill(value);
 }
@@ -163,7 +206,7 @@ function twinsCase(twins: Twins): Case {
       const state = async (name: string) => comparable(await read(kubectl, name), name);
       const areEqual = () =>
         untilPasses(async () => assert.deepEqual(await state(own), await state(twin)));
-      await open(page, `${kind}/${own}`);
+      await (twins.open?.(page, own) ?? open(page, `${kind}/${own}`));
       if (isRaced) {
         const change = () => kubectl.ok(`label ${kind} ${own} ${twin} by=others`);
         if (value === null) await duringWrite(page, start, change);
@@ -196,6 +239,38 @@ async function rollBackSeesNewRevision({ kubectl, page }: Operator): Promise<voi
   await confirm(page);
   await shows(page, /Others have changed the object .*DB_HOST.* Nothing was changed\./);
   assert.match(await kubectl.ok("get deployment rb -o jsonpath={.spec}"), /DB_HOST/);
+}
+
+async function autoscalerIsNoConflict({ kubectl, page }: Operator): Promise<void> {
+  await withRevisions(kubectl, "Deployment", ["auto"]);
+  await open(page, "deployment/auto");
+  for (
+    const [label, replicas, result] of [
+      ["Roll back", 2, "auto: Rolled back to revision 1."],
+      ["Restart", 3, "auto: Restart requested."],
+      ["Delete", 4, "auto: Others have changed the object meanwhile (spec.replicas)"],
+    ] as const
+  ) {
+    await ask(page, label);
+    await kubectl.ok(`scale deployment auto --replicas ${replicas}`);
+    await confirm(page);
+    await shows(page, result);
+    assert.equal((await objectOf(kubectl, "deployment/auto")).spec.replicas, replicas);
+  }
+}
+
+async function scaleKeepsFirstDigit({ kubectl, page }: Operator): Promise<void> {
+  await kubectl.ok("create -f -", deploymentOf("slow", 1));
+  await open(page, "deployment/slow");
+  await page.waitForSelector(".actions > button::-p-text(Scale)");
+  const type = (key: string) => () => page.keyboard.type(key);
+  await whileHeld(page, { urlPattern: "*/deployments/slow" }, type("s"), async () => {
+    await page.waitForSelector("dialog button.main:disabled");
+    await page.keyboard.type("1");
+  });
+  await shows(page, "It has 1 replica.");
+  await page.keyboard.type("0\n");
+  await shows(page, "slow: Scaled to 10 replicas.");
 }
 
 async function pausedIsRefused({ kubectl, page }: Operator): Promise<void> {
@@ -273,6 +348,8 @@ async function hugeNumberIsRejected({ kubectl, page }: Operator): Promise<void> 
 operatorTest("actions do what kubectl does, and only to objects in the state that the user saw", {
   ...Object.fromEntries(TWINS.map((it) => [`${it.label} of a ${it.kind}`, twinsCase(it)])),
   "Roll back keeps a change that its dialog did not show": rollBackSeesNewRevision,
+  "a change of the template accepts a change of replicas": autoscalerIsNoConflict,
+  "Scale takes digits while a slow server is read": scaleKeepsFirstDigit,
   "Restart promises only what happens": pausedIsRefused,
   "an action on several objects has a result for each": eachHasItsResult,
   "Delete keeps a newer object of the same name": deleteKeepsSuccessor,

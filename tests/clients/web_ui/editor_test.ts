@@ -15,6 +15,8 @@ import {
   operatorTest,
   pageText,
   paste,
+  whileHeld,
+  WRITES,
 } from "./operator.ts";
 
 const CHANGED = "Others have changed the object meanwhile. Your text is not saved.";
@@ -234,6 +236,26 @@ async function createAppliesAsKubectl({ kubectl, page }: Operator): Promise<void
   assert.match(refusal, /Apply failed with 1 conflict/);
 }
 
+async function createOwnsOnlyTyped({ kubectl, page }: Operator): Promise<void> {
+  const textOf = (container: string) =>
+    deploymentOf("owned", 1, container).replace("  replicas: 1\n", "");
+  await visit(page, "#/create");
+  await paste(page, textOf("image: a, args: [x]"));
+  const change = () => kubectl.ok("label deployment owned by=controller");
+  const created = { urlPattern: WRITES, requestStage: "Response" } as const;
+  await whileHeld(page, created, () => press(page, "Apply"), change);
+  await shows(page, "Deployment owned created");
+  const scaled =
+    "{apiVersion: apps/v1, kind: Deployment, metadata: {name: owned}, spec: {replicas: 3}}";
+  await kubectl.ok("apply --server-side -f -", `---\n${scaled}`);
+  await paste(page, textOf("image: b"));
+  await press(page, "Apply");
+  await press(page, "Update Deployment owned");
+  await shows(page, "Deployment owned updated");
+  const { args, image } = await containerOf(kubectl, "owned");
+  assert.deepEqual([args, image, (await specOf(kubectl, "owned")).replicas], [undefined, "b", 3]);
+}
+
 const WIDGETS = `apiVersion: apiextensions.k8s.io/v1
 kind: CustomResourceDefinition
 metadata: {name: widgets.example.com}
@@ -266,6 +288,21 @@ async function createsCustomObject({ kubectl, page }: Operator): Promise<void> {
   assert.match(await kubectl.ok("get widget first -o json"), /9007199254740993,\s+2\s[^]*"old"/);
 }
 
+async function savesNulls({ kubectl, page }: Operator): Promise<void> {
+  await kubectl.ok("apply -f -", WIDGETS.split("---")[0]);
+  await kubectl.ok(`wait crd widgets.example.com --for condition=Established ${TIMEOUT}`);
+  const textOf = (spec: string) =>
+    `apiVersion: example.com/v1\nkind: Widget\nmetadata: {name: nulls}\nspec: {${spec}}\n`;
+  await kubectl.ok("create -f -", textOf("changed: 1, removed: null, kept: null"));
+  await page.reload();
+  await open(page, "widget/nulls");
+  await paste(page, textOf("changed: null, added: null, kept: null"));
+  await press(page, "Save");
+  await shows(page, "Saved nulls");
+  const { spec } = await objectOf(kubectl, "widget/nulls");
+  assert.deepEqual(spec, { changed: null, added: null, kept: null });
+}
+
 operatorTest("the editor and Create change only what the user saw and meant", {
   "a misspelt or repeated field is rejected": rejectsAsKubectl,
   "Save has the result of kubectl replace": savesAsKubectl,
@@ -276,5 +313,7 @@ operatorTest("the editor and Create change only what the user saw and meant", {
   "typed text is kept, and a stale preview is not shown": textSurvives,
   "Create asks before it changes an existing object": createAsks,
   "Create has the results of kubectl apply --server-side": createAppliesAsKubectl,
+  "Create owns only the typed fields, also if a controller is fast": createOwnsOnlyTyped,
   "Create makes a custom object after its definition": createsCustomObject,
+  "the editor sets and removes null in a custom object": savesNulls,
 });

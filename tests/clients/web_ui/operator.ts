@@ -1,5 +1,5 @@
 /** A user of the web UI, and kubectl as another client of the same cluster. */
-import type { Page } from "puppeteer-core";
+import type { Page, Protocol } from "puppeteer-core";
 import type { Json } from "../../../agents/api/patch/outcome.ts";
 import { shows, visit, withBrowser } from "../../system/browser.ts";
 import { BALSA, HOLLOW, Kubectl, type TestCluster, withCluster } from "../../system/cluster.ts";
@@ -80,15 +80,28 @@ export async function paste(page: Page, text: string): Promise<void> {
 export const pageText = (page: Page) => page.evaluate(() => document.body.innerText);
 
 /** Runs `meanwhile` between the page's decision to write and the arrival of its request. */
-export async function duringWrite(
+export function duringWrite(
   page: Page,
+  start: () => Promise<void>,
+  meanwhile: () => Promise<unknown>,
+): Promise<void> {
+  return whileHeld(page, { urlPattern: WRITES }, start, meanwhile);
+}
+
+/** Matches no dry run. */
+export const WRITES = "*fieldValidation=Strict";
+
+/** Runs `meanwhile` while the first matching request, or its response, is on its way. */
+export async function whileHeld(
+  page: Page,
+  pattern: Protocol.Fetch.RequestPattern,
   start: () => Promise<void>,
   meanwhile: () => Promise<unknown>,
 ): Promise<void> {
   const tools = await page.createCDPSession();
   let held: string | undefined;
   tools.on("Fetch.requestPaused", ({ requestId }) => held = requestId);
-  await tools.send("Fetch.enable", { patterns: [{ urlPattern: "*fieldManager=*" }] });
+  await tools.send("Fetch.enable", { patterns: [pattern] });
   await start();
   await until(() => held !== undefined, 20);
   await meanwhile();

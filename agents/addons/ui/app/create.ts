@@ -8,7 +8,7 @@ import type { FieldRow } from "./fields.ts";
 import { describeProblem } from "./data/live_list.ts";
 import { changesSince } from "./object_state.ts";
 import type { Target } from "./data/paths.ts";
-import { Outdated, see, write } from "./data/write.ts";
+import { Outdated, write } from "./data/write.ts";
 
 /** The server serves a new kind a moment after its definition. */
 const [MAX_DISCOVERIES, DISCOVERY_MILLIS] = [20, 500];
@@ -55,12 +55,9 @@ async function apply(
 ): Promise<Outcome> {
   const change = { kind: "apply", manifest } as const;
   try {
-    const { after } = await write(shell.session, { ...target, object: seen }, change);
-    if (seen !== null) return { kind: "updated", target };
-    // Without this, a later update is rejected as a conflict; the object is complete anyway.
-    await see(shell.session, target, after.metadata.uid)
-      .then((created) => write(shell.session, created, { kind: "adopt" })).catch(() => {});
-    return { kind: "created", target };
+    if (seen === null) await createApplied(shell, target, manifest);
+    else await write(shell.session, { ...target, object: seen }, change);
+    return { kind: seen === null ? "created" : "updated", target };
   } catch (error) {
     if (!(error instanceof Outdated) || error.latest === null) throw error;
     const object = error.latest;
@@ -73,6 +70,19 @@ async function apply(
     const update = () => apply(shell, target, manifest, object).catch(problemOf);
     return { kind: "exists", target, changes, isRepeated: seen !== null, update };
   }
+}
+
+/**
+ * The creator of an object owns also its defaults, and later applies would conflict with it. So the
+ * object gets the ownership that an apply would give; it is complete also if that fails.
+ */
+async function createApplied({ session }: Creator, target: Target, manifest: KubeObject) {
+  const [none, change] = [{ ...target, object: null }, { kind: "apply", manifest }] as const;
+  const trial = await write(session, none, change, { isDryRun: true }).catch(() => null);
+  const { after: object } = await write(session, none, change);
+  if (trial === null) return;
+  await write(session, { ...target, object }, { kind: "adopt", applied: trial.after })
+    .catch(() => {});
 }
 
 async function resourceOf(

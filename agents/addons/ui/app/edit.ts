@@ -1,7 +1,7 @@
 /** Previews, saves and merges the changes that a user has made to an object's text. */
 import type { KubeObject } from "../../../api/meta.ts";
 import type { Draft } from "./drafts.ts";
-import { type FieldRow, mergeFields, mergePatchOf, type Side } from "./fields.ts";
+import { type FieldRow, mergeFields, type Side } from "./fields.ts";
 import { changesSince, editedObject } from "./object_state.ts";
 import type { Place } from "./data/paths.ts";
 import type { Session } from "./data/session.ts";
@@ -64,7 +64,7 @@ export async function submit(
   const version = typed?.metadata?.resourceVersion || undefined;
   const isWarning = ![undefined, base.metadata.resourceVersion, acceptedVersion].includes(version);
   const isDryRun = isPreview || isWarning;
-  const change = { kind: "patch", patch: mergePatchOf(base, own) } as const;
+  const change = { kind: "edit", edited: own } as const;
   try {
     const { after, before } = await write(session, { ...place, object: base }, change, {
       isDryRun,

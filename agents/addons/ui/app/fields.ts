@@ -1,6 +1,6 @@
 /**
  * PURE. JSON values compared and merged field by field. The items of a list are matched by their
- * names if they have any. Null counts as an absent field, as in a merge patch.
+ * names if they have any. Null is a value: in a custom resource, it can differ from an absent field.
  */
 import { isObject } from "../../../api/patch/merge_patch.ts";
 import type { Json } from "../../../api/patch/outcome.ts";
@@ -10,7 +10,7 @@ export type FieldRow = readonly [path: string, ...values: Json[]];
 
 type Members = ReadonlyMap<string, Json>;
 
-const isSet = (value: Json) => value !== undefined && value !== null;
+const isSet = (value: Json) => value !== undefined;
 const isSame = (a: Json, b: Json) => changedFields(a, b).length === 0;
 
 function isNamedList(value: Json): boolean {
@@ -39,7 +39,7 @@ function pathOf(path: string, parent: Json, key: string): string {
 
 /** Each field that differs, with both values. */
 export function changedFields(from: Json, to: Json, path = ""): FieldRow[] {
-  if ((from ?? null) === (to ?? null)) return [];
+  if (from === to) return [];
   const [a, b] = membersOf([from, to]) ?? itemsOf([from, to]) ?? [];
   if (a === undefined) return [[path, from, to]];
   const rows = [...new Set([...a.keys(), ...b.keys()])]
@@ -56,6 +56,16 @@ export function mergePatchOf(from: Json, to: Json): Json {
     [...new Set([...a.keys(), ...b.keys()])].filter((key) => !isSame(a.get(key), b.get(key)))
       .map((key) => [key, mergePatchOf(a.get(key), b.get(key))]),
   );
+}
+
+/** A JSON patch (RFC 6902) of the changed top-level fields. Unlike a merge patch, it can set null. */
+export function jsonPatchOf(from: Json, to: Json): Json[] {
+  const [a, b] = membersOf([from, to])!;
+  return [...new Set([...a.keys(), ...b.keys()])].filter((key) => !isSame(a.get(key), b.get(key)))
+    .map((key) => {
+      const path = `/${key.replaceAll("~", "~0").replaceAll("/", "~1")}`;
+      return b.has(key) ? { op: "add", path, value: b.get(key) } : { op: "remove", path };
+    });
 }
 
 export type Side = "own" | "theirs";

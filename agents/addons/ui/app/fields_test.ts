@@ -2,8 +2,9 @@
 import assert from "node:assert/strict";
 import fc from "fast-check";
 import type { KubeObject } from "../../../api/meta.ts";
+import { applyJsonPatch } from "../../../api/patch/json_patch.ts";
 import { applyMergePatch } from "../../../api/patch/merge_patch.ts";
-import { changedFields, mergeFields, mergePatchOf } from "./fields.ts";
+import { changedFields, jsonPatchOf, mergeFields, mergePatchOf } from "./fields.ts";
 import { changesSince, editedObject, REVISION } from "./object_state.ts";
 
 const named = (...names: string[]) => names.map((name) => ({ name }));
@@ -35,6 +36,18 @@ Deno.test("the server's merge of a patch gives the edited object", () => {
     const patched = applyMergePatch(from, plain(mergePatchOf(from, to)));
     assert.deepEqual(plain(patched), { kind: "patched", value: to });
   }));
+});
+
+Deno.test("the server's result of a JSON patch is the edited object, with its nulls", () => {
+  const json = fc.dictionary(fc.constantFrom("a", "b/c", "~1"), fc.jsonValue({ maxDepth: 2 }));
+  fc.assert(fc.property(json.map(plain), json.map(plain), (from, to) => {
+    const patched = applyJsonPatch(from, jsonPatchOf(from, to));
+    assert.deepEqual(plain(patched), { kind: "patched", value: to });
+  }));
+  assert.deepEqual(changedFields({ a: null }, { b: null }), [
+    ["a", null, undefined],
+    ["b", undefined, null],
+  ]);
 });
 
 Deno.test("a merge has each change of the winner, and of both sides if they have no conflict", () => {

@@ -6,7 +6,7 @@ import { type Shell, useKeys, useShell } from "../context.ts";
 import { type ApiResource, idOf } from "../data/discovery.ts";
 import { DrainQuestion } from "./drain_question.tsx";
 import { describeProblem } from "../data/live_list.ts";
-import { objectPath, PODS } from "../data/paths.ts";
+import { objectPath, PODS, type Target } from "../data/paths.ts";
 import { allows, NODES, type ResourceRule, rulesIn } from "../data/permissions.ts";
 import { nameOf, perform, prepare } from "../perform.ts";
 import { Question, type QuestionProps } from "./question.tsx";
@@ -53,10 +53,15 @@ export function ActionBar({ resource, rows, isSelected, only }: ActionBarProps) 
       rows.every(({ name }) => allows(rules, { verb, resource: needs, subresource, name }))
     );
   const start = async (action: Action) => {
-    const subjects = await prepare(shell, action, rows.map((row) => ({ ...row, resource })));
-    const next = { action, subjects, count: rows.length };
-    if (subjects.length === 0) return;
-    if (action.confirm || action.question || action.isDrain) setAsked(next);
+    const targets = rows.map((row) => ({ ...row, resource }));
+    const unread = { action, targets, subjects: [], count: rows.length };
+    // The user can type the value at once: a field that appeared later would miss its first digits.
+    if (action.question) setAsked(unread);
+    const subjects = await prepare(shell, action, targets);
+    const next = subjects.length === 0 ? null : { ...unread, subjects };
+    if (action.question) return setAsked((last) => last === unread ? next : last);
+    if (next === null) return;
+    if (action.confirm || action.isDrain) setAsked(next);
     else answer(next, "");
   };
   const answer = (question: Asked, value: string) => {
@@ -89,9 +94,9 @@ export function ActionBar({ resource, rows, isSelected, only }: ActionBarProps) 
       ))}
       {asked && (
         <ActionQuestion
-          key={asked}
+          key={asked.targets}
           {...asked}
-          names={namesOf(asked.subjects)}
+          names={namesOf(asked.subjects.length > 0 ? asked.subjects : asked.targets)}
           onAnswer={(value) => answer(asked, value)}
           onCancel={() => setAsked(null)}
         />
@@ -103,6 +108,8 @@ export function ActionBar({ resource, rows, isSelected, only }: ActionBarProps) 
 /** The objects that the prompt is about: the list can change before the user confirms. */
 interface Asked {
   readonly action: Action;
+  readonly targets: readonly Target[];
+  /** Empty until they are read. */
   readonly subjects: readonly Subject[];
   /** Of the chosen objects, including those for which the action has failed already. */
   readonly count: number;
@@ -157,7 +164,7 @@ function linksOf(
   return all.flatMap(([isOffered, label, keys, open]) => isOffered ? [{ label, keys, open }] : []);
 }
 
-function namesOf(subjects: readonly Subject[]): string {
+function namesOf(subjects: readonly Target[]): string {
   const [{ length }, { plural }] = [subjects, subjects[0].resource];
   if (length === 1) return nameOf(subjects[0]);
   const names = subjects.slice(0, MAX_NAMED)
@@ -191,7 +198,7 @@ function ShortQuestion(props: QuestionProps) {
   const { action, names, subjects } = props;
   const [value, setValue] = useState("");
   return (
-    <Question {...props} value={value}>
+    <Question {...props} value={subjects.length > 0 ? value : null}>
       {action.question === undefined ? <p>{action.confirm!.replace("{}", () => names)}</p> : (
         <label>
           {action.question} of {names}

@@ -12,7 +12,7 @@ export interface FieldTableProps {
 
 export function FieldTable({ isMasked, label, rows, sides }: FieldTableProps) {
   const textOf = (value: unknown) => {
-    if (value === undefined || value === null) return "not set";
+    if (value === undefined) return "not set";
     if (isMasked) return "hidden";
     return withVisibleMarks(typeof value === "string" && value || JSON.stringify(value));
   };

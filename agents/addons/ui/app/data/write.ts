@@ -2,6 +2,7 @@
 import { parseExactJson } from "../../../../api/large_integers.ts";
 import type { KubeObject } from "../../../../api/meta.ts";
 import type { Json } from "../../../../api/patch/outcome.ts";
+import { jsonPatchOf, mergeFields } from "../fields.ts";
 import { changesSince, withoutServerFields } from "../object_state.ts";
 import { listPath, type Located, objectPath, type Place, type Target } from "./paths.ts";
 import { type RequestOptions, RequestProblem, type Session } from "./session.ts";
@@ -27,10 +28,12 @@ export type Subject = Target & Seen;
 
 export type Change =
   | { readonly kind: "patch"; readonly patch: Json; readonly subresource?: string }
+  /** `edited` is the seen object with the user's changes. */
+  | { readonly kind: "edit"; readonly edited: KubeObject }
   | { readonly kind: "apply"; readonly manifest: KubeObject }
   | { readonly kind: "delete" | "evict" }
-  /** Marks the fields of a created object as applied, so that the next apply can remove them. */
-  | { readonly kind: "adopt" }
+  /** Gives a created object the field ownership of `applied`, the result of an apply's dry run. */
+  | { readonly kind: "adopt"; readonly applied: KubeObject }
   /** Creates another object from this one, in its namespace. */
   | { readonly kind: "derive"; readonly resource: Located; readonly manifest: Json };
 
@@ -59,9 +62,9 @@ export async function write(
     const before = await readObject(session, seen).catch((error) =>
       seen.object === null && error.code === FORBIDDEN ? null : Promise.reject(error)
     );
-    const outdated = outdatedOf(seen.object, before);
+    const outdated = outdatedOf(seen.object, before, (path) => dependsOn(change, path));
     if (outdated !== null) throw outdated;
-    const { path, ...options } = requestOf(seen, before, change);
+    const { path, ...options } = requestOf(seen, before, change, isDryRun);
     try {
       const url = `${path}?${PARAMETERS}${isDryRun ? "&dryRun=All" : ""}`;
       return { before, after: await exactJson(session, url, options) };
@@ -115,12 +118,25 @@ export async function see(session: Session, place: Place, uid?: string): Promise
 const DELETED = "The object was deleted";
 const REPLACED = "Others have deleted the object, and created a new one with its name";
 
+/** PURE. False for a field that others may change meanwhile. */
+function dependsOn(change: Change, path: string): boolean {
+  // Controllers begin to change an object as soon as it exists.
+  if (change.kind === "adopt") return false;
+  // A new template is meant for any number of pods, which an autoscaler changes all the time.
+  const isOfTemplate = change.kind === "patch" && change.patch.spec?.template !== undefined;
+  return !isOfTemplate || path !== "spec.replicas";
+}
+
 /** PURE. The message has no values, since those of a Secret are shown only on request. */
-export function outdatedOf(seen: KubeObject | null, latest: KubeObject | null): Outdated | null {
+export function outdatedOf(
+  seen: KubeObject | null,
+  latest: KubeObject | null,
+  matters: (path: string) => boolean = () => true,
+): Outdated | null {
   if (seen === null) return latest && new Outdated("The object already exists", latest);
   if (latest === null) return new Outdated(DELETED, null);
   if (seen.metadata.uid !== latest.metadata.uid) return new Outdated(REPLACED, latest);
-  const paths = changesSince(seen, latest).map(([path]) => path);
+  const paths = changesSince(seen, latest).map(([path]) => path).filter(matters);
   if (paths.length === 0) return null;
   const named = [...paths.slice(0, MAX_NAMED), ...paths.length > MAX_NAMED ? ["…"] : []];
   return new Outdated(`Others have changed the object meanwhile (${named.join(", ")})`, latest);
@@ -128,9 +144,10 @@ export function outdatedOf(seen: KubeObject | null, latest: KubeObject | null): 
 
 /** PURE. A request that the server rejects unless the object is still `latest`. */
 function requestOf(
-  { name, namespace, resource }: Place,
+  { name, namespace, object: base, resource }: Seen<KubeObject | null>,
   latest: KubeObject | null,
   change: Change,
+  isDryRun: boolean,
 ): RequestOptions & { readonly path: string } {
   const path = objectPath(resource, namespace, name);
   const { managedFields = [], resourceVersion, uid } = latest?.metadata ?? {};
@@ -145,16 +162,26 @@ function requestOf(
       const part = change.subresource ? `/${change.subresource}` : "";
       return { path: path + part, ...patchOf(change.patch, "merge-patch+json") };
     }
+    case "edit": {
+      const { value } = mergeFields({ base, own: change.edited, theirs: latest }, "own");
+      const condition = { op: "add", path: "/metadata/resourceVersion", value: resourceVersion };
+      const body = [...jsonPatchOf(latest, value), condition];
+      return { path, method: "PATCH", contentType: "application/json-patch+json", body };
+    }
     case "apply": {
       const body = withoutServerFields(change.manifest);
       // An apply can't be limited to an object that does not exist.
-      if (latest === null) return { path: listPath(resource, namespace), method: "POST", body };
+      if (latest === null && !isDryRun) {
+        return { path: listPath(resource, namespace), method: "POST", body };
+      }
       return { path, ...patchOf(body, "apply-patch+yaml") };
     }
     case "adopt": {
-      const entries = managedFields.map((entry) =>
-        entry.manager === MANAGER && !entry.subresource ? { ...entry, operation: "Apply" } : entry
-      );
+      const entries = [
+        ...change.applied.metadata.managedFields?.filter(({ manager }) => manager === MANAGER) ??
+          [],
+        ...managedFields.filter(({ manager }) => manager !== MANAGER),
+      ];
       return { path, ...patchOf({ metadata: { managedFields: entries } }, "merge-patch+json") };
     }
     case "delete": {
