@@ -44,7 +44,9 @@ systemTest("pods of two nodes reach each other and external machines", NEEDS, as
     // A route of another program, which must not be removed.
     const foreign = `10.99.0.0/16 via ${OUTSIDE} dev eth0`;
     await must([...inside("n1"), "ip", "route", "add", ...foreign.split(" ")]);
-    await startNodes(NODES, { directory, client: api, stops });
+    const logged: string[] = [];
+    const configure = () => ({ log: (_: string, message: string) => void logged.push(message) });
+    await startNodes(NODES, { directory, client: api, stops, configure });
     for (const place of ["n1pod", "n2pod", "outside"]) {
       agents.set(place, await startAgent(inside(place), place));
     }
@@ -66,12 +68,35 @@ systemTest("pods of two nodes reach each other and external machines", NEEDS, as
     await t.step("an external machine sees the node's address", async () => {
       assert.deepEqual(await ask(OUTSIDE), [`outside ${one.address}`]);
     });
+    await t.step(
+      "the filter for other machines ends while another network is installed",
+      async () => {
+        // Like a pod of that network, this machine is neither a node nor behind Balsa's bridge.
+        await must([...inside("outside"), "ip", "route", "add", two.range, "via", two.address]);
+        const enter = () =>
+          agents.get("outside")!.ask({ kind: "tcp", host: two.pod, port: TCP_PORT });
+        assert.deepEqual(await enter(), ["silent"]);
+        const other = `${directory}/n2/05-other.conflist`;
+        await Deno.writeTextFile(other, "{}");
+        await untilPasses(async () => assert.deepEqual(await enter(), [`n2pod ${OUTSIDE}`]));
+        const leave = await agents.get("n2pod")!.ask({
+          kind: "tcp",
+          host: OUTSIDE,
+          port: TCP_PORT,
+        });
+        assert.deepEqual(leave, [`outside ${two.address}`]);
+        await Deno.remove(other);
+        await untilPasses(async () => assert.deepEqual(await enter(), ["silent"]));
+        assert.deepEqual(logged.splice(0), [`pods use the network of ${other}`]);
+      },
+    );
     await t.step("only the route of a deleted node is removed", async () => {
       const way = `${two.range} via ${two.address} dev eth0 proto 98`;
       assert.deepEqual(await routesOf("n1"), [way, foreign]);
       await api.delete(nodes, { name: "n2" });
       await untilPasses(async () => assert.deepEqual(await routesOf("n1"), [foreign]));
     });
+    assert.deepEqual(logged, []);
   } finally {
     for (const stop of stops) await stop();
     for (const agent of agents.values()) await agent.stop();

@@ -19,6 +19,8 @@ export interface ClusterRanges {
   readonly servers: readonly string[];
 }
 
+export const STRANGERS_CHAIN = "strangers";
+
 /** After connection tracking, at -200, and before the DNS address and Services, from -110. */
 const PRIORITY = -150;
 
@@ -49,7 +51,7 @@ export function formatStrangerRules(
   const addresses = (own.status?.addresses ?? []).map(({ address }) => address);
   const isTunnel = `udp dport ${TUNNEL_PORT} @th,96,24 ${TUNNEL_ID}`;
   // A pod's datagram to another node would be masqueraded, and so pass for this node's tunnel.
-  return `${sets.join("")}${set("own", addresses)}  chain strangers {
+  return `${sets.join("")}${set("own", addresses)}  chain ${STRANGERS_CHAIN} {
     type filter hook prerouting priority ${PRIORITY};
     ct state established,related accept
     ${isTunnel} goto tunnel

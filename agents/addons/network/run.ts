@@ -163,6 +163,8 @@ class PodNetwork implements RunningPodNetwork {
       const isReplaced = this.ranges.length > 0;
       this.ranges = [];
       if (foreign !== this.#foreign) {
+        this.#done.rules = "";
+        await host.admitStrangers();
         await withdrawProxyAddress(client, nodeName);
         const note = encryption === undefined ? "" : ", which isn't encrypted";
         const level = isReplaced || encryption !== undefined ? "warn" : "info";
@@ -171,6 +173,7 @@ class PodNetwork implements RunningPodNetwork {
       }
       return [];
     }
+    this.#foreign = null;
     const messages = [
       ...await this.#applySettings(plan),
       ...await this.#applyRules(plan),

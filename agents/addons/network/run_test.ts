@@ -37,6 +37,7 @@ class NotedHost implements NetworkHost {
     this.tables = [];
     return Promise.resolve();
   }
+  admitStrangers = () => Promise.resolve();
   lostTables = () => Promise.resolve(this.tables);
   allowForwarding = () => Promise.resolve(this.settings.splice(0));
   filterBridges = () => Promise.resolve<string[]>([]);

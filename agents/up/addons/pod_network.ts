@@ -79,9 +79,10 @@ export async function startPodNetwork(
   { podNetwork, cniConfDir = CNI_DIRECTORY, wireguardPort = WIREGUARD_PORT }: PodNetworkSettings,
   root: string,
   context: PodNetworkContext,
+  machine: NetworkHost = networkHost(cniConfDir),
 ): Promise<{ readonly runtime: ContainerRuntime; readonly stop: () => Promise<void> }> {
   const { client, clock, log, node, runtime } = context;
-  const host = requiringPlugins(networkHost(cniConfDir), runtime);
+  const host = requiringPlugins(machine, runtime);
   const wireguard = wireguardHost(join(root, "wireguard.key"));
   const isEncrypted = podNetwork === "wireguard";
   if (!isEncrypted) {
@@ -91,6 +92,7 @@ export async function startPodNetwork(
     });
   }
   if (podNetwork === "none") {
+    await host.admitStrangers();
     await withdrawProxyAddress(client, node.metadata.name ?? "");
     return { runtime, stop: () => Promise.resolve() };
   }

@@ -3,6 +3,7 @@ import assert from "node:assert/strict";
 import { join } from "node:path";
 import { ManualClock } from "../../machine/manual_clock.ts";
 import { MemoryApi } from "../../../tests/fakes/memory_api.ts";
+import { networkHost } from "../../addons/network/host.ts";
 import { nodes } from "../../api/resources.ts";
 import { forbidden } from "../../api/status.ts";
 import type { Node } from "../../api/types.ts";
@@ -32,7 +33,12 @@ Deno.test("pods of another network would not be encrypted, so the node does not 
         "move that file away, or leave out the flag",
       ),
     );
-    await (await startPodNetwork({ ...settings, podNetwork: "none" }, directory, context)).stop();
+    let isOpen = false;
+    const admitStrangers = () => Promise.resolve(void (isOpen = true));
+    const host = { ...networkHost(directory), admitStrangers };
+    const none = { ...settings, podNetwork: "none" } as const;
+    await (await startPodNetwork(none, directory, context, host)).stop();
+    assert(isOpen, "the filter of an earlier run would drop the packets of that network");
   } finally {
     await Deno.remove(directory, { recursive: true });
   }
