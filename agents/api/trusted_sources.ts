@@ -7,16 +7,26 @@ import type { KubeObject } from "./meta.ts";
  * by commas.
  */
 export const TRUSTED_SOURCES_ANNOTATION = "balsa.dev/trusted-sources";
+/**
+ * Set by a node: its other addresses on the links of its node addresses, separated by commas. The
+ * kernel can select any of them as the source of a packet.
+ */
+export const LINK_ADDRESSES_ANNOTATION = "balsa.dev/link-addresses";
+export const SOURCE_ANNOTATIONS: readonly string[] = [
+  TRUSTED_SOURCES_ANNOTATION,
+  LINK_ADDRESSES_ANNOTATION,
+];
 
-/** @returns the node's addresses, and the valid entries of its annotation */
+/** @returns the node's addresses, and the valid entries of its annotations */
 export function sourcesOf(node: KubeObject): readonly Block[] {
   const addresses: readonly { readonly address?: string }[] = node.status?.addresses ?? [];
-  return [...addresses.map(({ address = "" }) => address), ...entriesOf(node)]
+  const entries = SOURCE_ANNOTATIONS.flatMap((key) => entriesOf(node, key));
+  return [...addresses.map(({ address = "" }) => address), ...entries]
     .flatMap((text) => parseSource(text) ?? []);
 }
 
 export function invalidSourcesOf(node: KubeObject): readonly string[] {
-  return entriesOf(node).filter((text) => parseSource(text) === null);
+  return entriesOf(node, TRUSTED_SOURCES_ANNOTATION).filter((text) => parseSource(text) === null);
 }
 
 /** An address is a range of one. @returns null for other text */
@@ -31,6 +41,6 @@ export function formatSource(block: Block): string {
   return `${formatAddress(firstOf(block))}/${block.prefixLength}`;
 }
 
-function entriesOf({ metadata }: KubeObject): readonly string[] {
-  return metadata.annotations?.[TRUSTED_SOURCES_ANNOTATION]?.match(/[^\s,]+/g) ?? [];
+function entriesOf({ metadata }: KubeObject, key: string): readonly string[] {
+  return metadata.annotations?.[key]?.match(/[^\s,]+/g) ?? [];
 }

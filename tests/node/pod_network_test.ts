@@ -24,6 +24,8 @@ import { requireTool, systemTest } from "../system/tools.ts";
 import { until, untilPasses } from "../until.ts";
 
 const OUTSIDE = "192.0.2.9";
+/** The kernel selects the first address of a link as the source. */
+const FIRST_SOURCE = "192.0.2.11";
 
 const NODES: readonly TestNode[] = [
   { name: "n1", address: "192.0.2.1", range: "10.42.1.0/24", pod: "10.42.1.2" },
@@ -39,18 +41,17 @@ systemTest("pods of two nodes reach each other and external machines", NEEDS, as
   const agents = new Map<string, Agent>();
   const places = [...NODES.flatMap(({ name }) => [`${name}pod`, name]), "outside", "switch"];
   try {
-    const ends = NODES.map(({ name, address }) => [name, address] as const);
-    await connect([...ends, ["outside", OUTSIDE]]);
+    const [one, two] = NODES;
+    await connect([["n1", FIRST_SOURCE, one.address], ["n2", two.address], ["outside", OUTSIDE]]);
     // A route of another program, which must not be removed.
     const foreign = `10.99.0.0/16 via ${OUTSIDE} dev eth0`;
     await must([...inside("n1"), "ip", "route", "add", ...foreign.split(" ")]);
     const logged: string[] = [];
     const configure = () => ({ log: (_: string, message: string) => void logged.push(message) });
     await startNodes(NODES, { directory, client: api, stops, configure });
-    for (const place of ["n1pod", "n2pod", "outside"]) {
+    for (const place of ["n1", "n1pod", "n2pod", "outside"]) {
       agents.set(place, await startAgent(inside(place), place));
     }
-    const [one, two] = NODES;
     const ask = (host: string) => agents.get("n1pod")!.ask({ kind: "tcp", host, port: TCP_PORT });
     await t.step("a pod of another node sees the pod's address", async () => {
       assert.deepEqual(await ask(two.pod), [`n2pod ${one.pod}`]);
@@ -66,8 +67,15 @@ systemTest("pods of two nodes reach each other and external machines", NEEDS, as
       },
     );
     await t.step("an external machine sees the node's address", async () => {
-      assert.deepEqual(await ask(OUTSIDE), [`outside ${one.address}`]);
+      assert.deepEqual(await ask(OUTSIDE), [`outside ${FIRST_SOURCE}`]);
     });
+    await t.step(
+      "a node reaches other nodes' pods from an address that its Node lacks",
+      async () => {
+        const enter = () => agents.get("n1")!.ask({ kind: "tcp", host: two.pod, port: TCP_PORT });
+        await untilPasses(async () => assert.deepEqual(await enter(), [`n2pod ${FIRST_SOURCE}`]));
+      },
+    );
     await t.step(
       "the filter for other machines ends while another network is installed",
       async () => {

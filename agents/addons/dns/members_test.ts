@@ -4,6 +4,15 @@ import { ManualClock } from "../../machine/manual_clock.ts";
 import { completeChanges, Replica } from "../traffic/replica.ts";
 import { Members } from "./members.ts";
 
+Deno.test("the other addresses of a node's link are members", () => {
+  const nodes = new Replica<Node>();
+  const members = new Members({ nodes, pods: new Replica<Pod>() }, new ManualClock());
+  const annotations = { "balsa.dev/link-addresses": "198.18.0.2,2001:db8::7" };
+  nodes.apply(completeChanges([{ metadata: { name: "n", annotations } }]));
+  const addresses = ["198.18.0.2", "2001:db8::7", "198.18.0.3"];
+  assert.deepEqual(addresses.map((one) => members.has(one)), [true, true, false]);
+});
+
 Deno.test("a pod outside of its node's range is a member from its start to its end", async () => {
   const [clock, pods] = [new ManualClock(), new Replica<Pod>()];
   const members = new Members({ nodes: new Replica<Node>(), pods }, clock);

@@ -1,6 +1,6 @@
 /** PURE. The facts about each node on which the network of a machine depends. */
 import { firstOf, formatAddress, parseBlock } from "../../api/ip.ts";
-import { TRUSTED_SOURCES_ANNOTATION } from "../../api/trusted_sources.ts";
+import { SOURCE_ANNOTATIONS } from "../../api/trusted_sources.ts";
 import type { Node } from "../../api/types.ts";
 
 /** Of a node that takes and sends pods' packets encrypted. */
@@ -68,7 +68,7 @@ function factsOf({ metadata: { annotations, uid }, spec, status }: Node): string
     ENDPOINT_ANNOTATION,
     TUNNEL_ANNOTATION,
     PROXY_ANNOTATION,
-    TRUSTED_SOURCES_ANNOTATION,
+    ...SOURCE_ANNOTATIONS,
   ].map((
     one,
   ) => annotations?.[one]);

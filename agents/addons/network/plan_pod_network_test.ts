@@ -189,11 +189,29 @@ Deno.test("a node uses the tunnel if the cluster's other nodes do, unless a flag
 
 Deno.test("an annotation specifies whether a node uses the tunnel", () => {
   const annotationsOf = (one: Node, isTunnelled?: boolean) =>
-    planPodNetwork([one], "n1", INTERFACES, { isTunnelled }).annotations;
+    planPodNetwork([one], "n1", [], { isTunnelled }).annotations;
   assert.deepEqual(annotationsOf(N1, true), { "balsa.dev/pod-tunnel": "vxlan" });
   assert.deepEqual(annotationsOf(tunnelled(N1), false), { "balsa.dev/pod-tunnel": null });
   for (const one of [N1, tunnelled(N1)]) assert.equal(annotationsOf(one), null);
   assert.equal(annotationsOf(tunnelled(N1), true), null);
+});
+
+Deno.test("a node publishes its other addresses on the link of its own, and no others", () => {
+  const key = "balsa.dev/link-addresses";
+  const link = (...texts: string[]) => ({
+    ...INTERFACES[0],
+    blocks: texts.map((text) => parseBlock(text)!),
+  });
+  const annotationsOf = (published: string, ...addresses: string[]) => {
+    const own = { ...N1, metadata: { name: "n1", annotations: { [key]: published } } };
+    const interfaces = [link("172.17.0.1/16"), link("192.0.2.1/24", "fe80::1/64", ...addresses)];
+    return planPodNetwork([own], "n1", interfaces).annotations;
+  };
+  const [more, text] = [["2001:db8::7/64", "192.0.2.11/24"], "192.0.2.11,2001:db8::7"];
+  assert.equal(annotationsOf(""), null);
+  assert.deepEqual(annotationsOf("", ...more), { [key]: text });
+  assert.equal(annotationsOf(text, ...more), null);
+  assert.deepEqual(annotationsOf(text), { [key]: null });
 });
 
 Deno.test("pods get the lowest MTU of their routes", () => {

@@ -22,7 +22,7 @@ import {
 } from "./plan_pod_network.ts";
 import { TUNNEL } from "./plan_tunnel.ts";
 import { WIREGUARD, type WireguardPeer } from "./plan_wireguard.ts";
-import { withdrawProxyAddress } from "./withdraw_proxy_address.ts";
+import { withdrawAddresses } from "./withdraw_addresses.ts";
 import type { WireguardHost } from "./wireguard_host.ts";
 
 /**
@@ -165,7 +165,7 @@ class PodNetwork implements RunningPodNetwork {
       if (foreign !== this.#foreign) {
         this.#done.rules = "";
         await host.admitStrangers();
-        await withdrawProxyAddress(client, nodeName);
+        await withdrawAddresses(client, nodeName);
         const note = encryption === undefined ? "" : ", which isn't encrypted";
         const level = isReplaced || encryption !== undefined ? "warn" : "info";
         this.#config.log(level, `pods use the network of ${foreign}${note}`);

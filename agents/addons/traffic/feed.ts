@@ -4,7 +4,7 @@
  */
 import { equalJson } from "../../api/json_values.ts";
 import type { KubeObject } from "../../api/meta.ts";
-import { TRUSTED_SOURCES_ANNOTATION } from "../../api/trusted_sources.ts";
+import { SOURCE_ANNOTATIONS } from "../../api/trusted_sources.ts";
 import type { Watched } from "../../client/informer.ts";
 import { objectKey } from "../../client/lister.ts";
 import { type Clock, within } from "../../machine/clock.ts";
@@ -211,9 +211,11 @@ function neededOf(source: SourceName, object: KubeObject): KubeObject {
   if (source === "namespaces") return { metadata: { name } };
   if (source === "nodes") {
     const { metadata: { annotations }, spec, status } = object;
-    const trusted = annotations?.[TRUSTED_SOURCES_ANNOTATION];
+    const sources = Object.entries(annotations ?? {}).filter(([key]) =>
+      SOURCE_ANNOTATIONS.includes(key)
+    );
     return {
-      metadata: { name, ...trusted && { annotations: { [TRUSTED_SOURCES_ANNOTATION]: trusted } } },
+      metadata: { name, ...sources.length > 0 && { annotations: Object.fromEntries(sources) } },
       spec: { podCIDRs: spec?.podCIDRs },
       status: { addresses: status?.addresses },
     };

@@ -22,7 +22,7 @@ import { StartupError } from "../../machine/startup_error.ts";
 import { markStale } from "../../addons/network/stale_sandboxes.ts";
 import { wrapRuntime } from "./wrap_runtime.ts";
 import { PROXY_GROUP, useProxyGroup } from "../../addons/network/proxy_group.ts";
-import { withdrawProxyAddress } from "../../addons/network/withdraw_proxy_address.ts";
+import { withdrawAddresses } from "../../addons/network/withdraw_addresses.ts";
 import { unitProperty } from "../transient_unit.ts";
 import { listUnits } from "./traffic/units.ts";
 import { cniPluginProblem } from "./cni_plugins.ts";
@@ -93,7 +93,7 @@ export async function startPodNetwork(
   }
   if (podNetwork === "none") {
     await host.admitStrangers();
-    await withdrawProxyAddress(client, node.metadata.name ?? "");
+    await withdrawAddresses(client, node.metadata.name ?? "");
     return { runtime, stop: () => Promise.resolve() };
   }
   const { problem } = await findNft();
