@@ -18,8 +18,8 @@ import { serviceUnit } from "../../machine/service_manager.ts";
 export const ADDONS_BEFORE_KUBELET: readonly NodeComponent[] = [
   {
     name: "end of an earlier ingress proxy",
-    // `balsa kubelet`, which has no choice of DNS, never runs one.
-    isWanted: ({ dns, ingress }) => dns !== null && ingress === null,
+    // A separate `balsa ingress` writes nothing to Nodes.
+    isWanted: ({ ingress }) => ingress === null,
     start: (_, node) => withdraw(contextOf(node, "ingress")).then(() => () => {}),
   },
   {
