@@ -15,6 +15,8 @@ const PRIVATE = ["10.0.0.0/8", "100.64.0.0/10", "172.16.0.0/12", "192.168.0.0/16
 /**
  * A published address outside of the machine's subnets is one that a router translates, to an unknown
  * local one. It can also be that of an interface that is down, so a private one opens no public one.
+ * One within a subnet, which no interface has, is that of a load balancer. It forwards to the machine's
+ * address there, unless that is published too: Gateways then choose between the two.
  * @returns undefined = all
  */
 export function servedAddresses(
@@ -22,12 +24,16 @@ export function servedAddresses(
   { interfaces, published }: MachineAddresses,
 ): readonly string[] | undefined {
   const named = namedAddresses(gateway);
-  const translated = published.map(canonical).filter((one) =>
-    named.includes(one) && !isWithin(one, interfaces)
-  );
+  const [all, own] = [published.map(canonical), interfaces.map(addressOf)];
+  const elsewhere = all.filter((one) => named.includes(one) && !own.includes(one));
+  const translated = elsewhere.filter((one) => !isWithin(one, interfaces));
   if (named.length === 0 || translated.some((one) => !isWithin(one, PRIVATE))) return undefined;
-  const own = translated.length === 0 ? [] : interfaces.map((one) => one.split("/")[0]);
-  const addresses = [...named, ...own.filter((one) => isWithin(one, PRIVATE))];
+  const behindRouter = own.filter((one) => translated.length > 0 && isWithin(one, PRIVATE));
+  const behindBalancer = interfaces.filter((subnet) =>
+    elsewhere.some((one) => isWithin(one, [subnet]))
+  )
+    .map(addressOf).filter((one) => !all.includes(one));
+  const addresses = [...named, ...behindRouter, ...behindBalancer];
   return [...new Set(addresses.filter((one) => parseAddress(one) !== null))];
 }
 
@@ -40,6 +46,10 @@ export function publishedFor(gateway: Gateway, published: readonly string[]): re
 /** An entry without a value leaves the choice to the proxy, and does not widen the others. */
 function namedAddresses({ spec }: Gateway): readonly string[] {
   return (spec.addresses ?? []).flatMap(({ value }) => value ? canonical(value) : []);
+}
+
+function addressOf(subnet: string): string {
+  return canonical(subnet.split("/")[0]);
 }
 
 function canonical(text: string): string {

@@ -12,6 +12,10 @@ Deno.test("a Gateway is served at the addresses that it names, or behind them if
     // Another node, and another machine with `balsa ingress`.
     [["10.1.0.2"], ["192.168.50.1"], ["10.1.0.2"]],
     [["192.168.50.2"], ["192.168.50.1", "192.168.50.2"], ["192.168.50.2"]],
+    // A load balancer in the machine's subnet, and an address there that is not published.
+    [["192.168.50.240"], ["192.168.50.240"], ["192.168.50.240", "192.168.50.1"]],
+    [["2001:db8::f0"], ["2001:db8::f0"], ["2001:db8::f0", "2001:db8::1"]],
+    [["192.168.50.241"], ["192.168.50.240"], ["192.168.50.241"]],
     // NAT.
     [["203.0.113.5"], ["203.0.113.5"]],
     [["proxy.example"], ["proxy.example"]],
