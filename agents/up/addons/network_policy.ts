@@ -189,7 +189,8 @@ async function findRefusal(client: Client): Promise<StartupError | null> {
 function unenforced(reason: string, advice: string): StartupError {
   return new StartupError(
     `this node can't enforce NetworkPolicies: ${reason}`,
-    `${advice}; or run pods without policies, by --network-policy none`,
+    `${advice}; or run pods without policies, by --network-policy none; ` +
+      "or set --pod-network none, if this node gets another network plugin",
   );
 }
 
