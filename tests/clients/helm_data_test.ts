@@ -31,6 +31,11 @@ class Place {
   constructor(readonly client: Client, readonly source: string, readonly namespace: string) {}
 
   async install(objects: readonly KubeObject[], name = "app", values: object = {}): Promise<void> {
+    await this.declare(objects, /^Installed/, name, values);
+  }
+
+  /** @param outcome of the reason and message of its condition */
+  async declare(objects: readonly KubeObject[], outcome: RegExp, name = "app", values = {}) {
     const valuesContent = JSON.stringify({ objects, ...values });
     const target = this.#chart(name);
     const body = chart(target.name, {
@@ -43,8 +48,9 @@ class Place {
     );
     await untilPasses(async () => {
       const { metadata, status } = await this.client.get(helmCharts, target);
-      assert.equal(status.conditions[0].reason, "Installed", status.conditions[0].message);
-      assert.equal(status.observedGeneration, metadata.generation);
+      const [{ message, reason }] = status.conditions;
+      assert.match(`${reason}: ${message}`, outcome);
+      if (reason === "Installed") assert.equal(status.observedGeneration, metadata.generation);
     });
   }
 
@@ -102,6 +108,17 @@ const CASES: Record<string, (place: Place, major: number) => Promise<void>> = {
     await place.install([data, SETTINGS]);
     await place.install([]);
     assert.deepEqual(await place.uids(), before);
+  },
+  /** A Secret may be replaced by its hook, but a claim only after its deletion. */
+  async hooked(place) {
+    const [data, login] = [claim("data"), LOGIN].map((x) => hook(x, "pre-install,pre-upgrade"));
+    await place.install([login]);
+    await place.install([login, data]);
+    const before = await place.uids();
+    await place.declare([data, SETTINGS], /would delete PersistentVolumeClaim data/);
+    assert.deepEqual(await place.uids(), before);
+    await place.client.delete(persistentVolumeClaims, { namespace: place.namespace, name: "data" });
+    await place.install([SETTINGS]);
   },
   async renamed(place, major) {
     const objects = [claim("data"), LOGIN];

@@ -104,15 +104,16 @@ function isIn({ isReadable, objects, text }: Document, wanted: ObjectReference):
 /**
  * Gives `POLICY` to each object that must stay if it leaves the release. An upgrade reads it from
  * the object, an uninstallation only from the last revision.
+ * @returns these objects
  * Errors: rejects with ApiError or UnreadableRevision.
  */
 export async function protectRelease(
   chart: HelmChart,
   client: Client,
-): Promise<void> {
-  if (isUnmanaged(chart)) return;
+): Promise<readonly KubeObject[]> {
+  if (isUnmanaged(chart)) return [];
   const { documents, last } = await readRelease(releaseOf(chart), client);
-  if (last === undefined) return;
+  if (last === undefined) return [];
   const parts = await findParts(documents, chart, client);
   const { kept, released } = await prepareRemoval(parts, originOf(chart), client);
   const staying = [...kept, ...released.map(({ object }) => object)]
@@ -124,6 +125,7 @@ export async function protectRelease(
     await patchUnowned(client, (await findServedKind(client, one))!, { name, namespace }, body);
   }
   await keepInRevision(last, staying.map(referenceTo), client);
+  return staying;
 }
 
 async function findParts(
