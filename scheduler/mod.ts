@@ -35,7 +35,7 @@ export { typicalPodsOf } from "./gpus/fragmentation.ts";
 export { Fragmentation, type TypicalPod } from "./gpus/fragmentation.ts";
 export { GPU_MILLI, type GpuDemand, type GpuOffer, type GpuSlices } from "./gpus/gpu_row.ts";
 export { log } from "./portable_math.ts";
-export { powerOf, wattsOf } from "./gpus/power.ts";
+export { powerOf, type Watts, wattsOf } from "./gpus/power.ts";
 export type { Action, GroupVerdict } from "./action.ts";
 export { eventLabel, nodeEvents, podEvents } from "./rows/cluster_event.ts";
 export type { ClusterEvent, StorageEvent } from "./rows/cluster_event.ts";

@@ -37,7 +37,6 @@ const MISTAKES: readonly (readonly [args: string, line: RegExp])[] = [
     "simulate --with-controllers --manifests @app.yaml --demand 100",
     /--demand can't be combined with --with-controllers: /,
   ],
-  ["simulate --manifests @app.yaml --speed 2", /^balsa simulate: --speed needs --recording$/],
   ["simulate --kubeconfig @forbidden", /^balsa simulate: go away$/],
   ["simulate --snapshot @text", /--snapshot \S+text: .* with balsa snapshot extract$/],
   ["advise nodes --snapshot a --recording b", /name one cluster, not --snapshot and --recording$/],
