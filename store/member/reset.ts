@@ -59,14 +59,14 @@ export async function resetCluster(
       const isAlone = loaded.list().length === 1;
       // A start does not read every file, and can use an older snapshot instead of a damaged one.
       if (isAlone && salvage(deps.disk, dataDirectory).damage.findings.length === 0) return null;
-      await refuseQuorum(loaded, parts);
+      await refuseSplit(loaded, parts);
       return await replaceFiles({ ...parts, removed: loaded.allIds() });
     }
     if (onDamage === undefined || isOfLaterRelease(loaded)) {
       throw new Error(`can't reset: ${loaded}`);
     }
     const { damage, machine: repaired, membership } = salvage(deps.disk, dataDirectory);
-    await refuseQuorum(membership, parts);
+    await refuseSplit(membership, parts);
     await onDamage(damage);
     const removed = membership.allIds();
     return await replaceFiles({ ...parts, machine: repaired, files: undefined, removed });
@@ -76,18 +76,29 @@ export async function resetCluster(
   }
 }
 
-/** Errors: rejects if the members that run have a quorum, or would have one with this member. */
-async function refuseQuorum(
+/**
+ * Errors: rejects if the members that run have a quorum, or would have one with this member, or if
+ * a successor runs at the address of one of them.
+ */
+async function refuseSplit(
   membership: Membership,
   { config, network = tcpNetwork, timer }: StoreDeps & Pick<BootstrapParts, "config">,
 ): Promise<void> {
-  const call = async ({ id, name, peerUrls }: MemberRecord) => {
+  const members = membership.list();
+  const call = async ({ id, isLearner, name, peerUrls }: MemberRecord) => {
     const bytes = await network.describe(peerUrls, config.peerTls, timer);
     const other = bytes === null ? null : parseDescription(bytes);
-    return other?.id === id ? [{ name, isLeading: other.isLeading }] : [];
+    // A reset, a restore and a replacement all give the member at that address a new ID.
+    if (members.length > 1 && other?.isEmpty === false && !membership.get(other.id)) {
+      throw new Error(
+        `the cluster continues without this member at ${peerUrls.join()}, so a reset would split ` +
+          "it; move this data away and join it, or stop its members for good to use this data",
+      );
+    }
+    return other?.id === id && !isLearner ? [{ name, isLeading: other.isLeading }] : [];
   };
-  const voters = membership.list().filter(({ isLearner }) => !isLearner);
-  const running = (await Promise.all(voters.map(call))).flat();
+  const voters = members.filter(({ isLearner }) => !isLearner);
+  const running = (await Promise.all(members.map(call))).flat();
   if (running.length === 0) return;
   // A leader shows a quorum also if the members have changed since this one stopped.
   if (2 * (running.length + 1) <= voters.length && !running.some((one) => one.isLeading)) return;

@@ -50,6 +50,13 @@ export async function refuseOtherCluster(
   if (hasSameKeys && (own === null || await mightHave(keys, own, dataDir))) {
     return await noteJoining(dataDir, joining);
   }
+  if (hasSameKeys) {
+    throw new StartupError(
+      `the cluster at ${joining.server} no longer has the server of ${dataDir}`,
+      "to join it again, move this directory away; after a reset or restore, keep it: it can " +
+        "have writes that the cluster lacks",
+    );
+  }
   throw new StartupError(
     `${dataDir} has the data of another cluster than the one at ${joining.server}`,
     "to join that one, move this directory away; to keep this one, remove --server and --token",

@@ -48,7 +48,17 @@ systemTest("a reset needs the loss of the quorum, and stops the former servers",
     await assertHolds(successor, written);
     await assert.rejects(group.start("two", ...flags), /was removed from the cluster.* a reset/);
     const later = await joinFlags(group, successor);
-    await assert.rejects(group.start("two", ...later), /has the data of another cluster than/);
+    await assert.rejects(
+      group.start("two", ...later),
+      /no longer has the server.*; to join it again/,
+    );
+    const refused = await balsa("member", "reset", "--data-dir", two.dataDir);
+    assert.equal(refused.code, 1);
+    assert.match(refused.stderr, /continues without this member at https:.*nothing was changed/);
+    // The successor is lost too.
+    await successor.kill();
+    assert.match(await group.run(two, "member", "reset"), /^reset the cluster/);
+    await group.start("one");
     await Deno.remove(two.dataDir, { recursive: true });
     await assertHolds(await group.start("two", ...later), written);
   } finally {
