@@ -121,7 +121,8 @@ function rejectUnreadable(kvs: readonly KeyValue[]): void {
   throw new StartupError(
     `can't read the datastore, and changed nothing: ${unreadable(bad[0]).message}${more}`,
     isEncrypted(bad[0].value)
-      ? "set --encryption-provider-config to the cluster's file, and start its KMS plugins"
+      ? "set --encryption-provider-config to the cluster's file, which a restore writes to " +
+        "DATA-DIR/config/encryption-provider-config, and start its KMS plugins"
       : "write these objects again with the server that stored them, or delete their keys",
   );
 }
