@@ -113,7 +113,7 @@ export const LIST_FLAGS = {
 export const PRUNE_FLAGS = {
   ...PLACE_FLAGS,
   "name": [snapshotLabel, "scheduled", "label of the snapshots to remove; their file names begin with it", "label"],
-  "snapshot-retention": [integer(0), "5", "number of newest snapshots to keep", "keep"],
+  "snapshot-retention": [integer(1), "5", "number of newest snapshots to keep", "keep"],
 } as const satisfies FlagTable;
 
 export type S3Flags = TableValues<typeof S3_FLAGS>;

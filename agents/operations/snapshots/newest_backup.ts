@@ -1,4 +1,4 @@
-/** Finds the snapshot to compare with damaged data, without opening the store. */
+/** Finds the cluster's snapshot with the highest revision, without opening the store. */
 import type { Backup } from "../reset_member.ts";
 import { readArchiveHead } from "./archive.ts";
 import type { SnapshotPlace } from "./contract.ts";
@@ -8,10 +8,14 @@ import { ownSnapshots } from "./plan_snapshots.ts";
 /** Errors: rejects if the place can't be listed. */
 export async function findNewestBackup(dataDir: string, place: SnapshotPlace): Promise<Backup> {
   const own = ownSnapshots(await place.list(), await notedCluster(dataDir));
-  for (const { file } of own.toReversed()) {
+  let newest: Exclude<Backup, string> | null = null;
+  for (const { file } of own) {
     const { done, path } = await place.open(file, "beginning");
     const head = await readArchiveHead(path).catch(() => null).finally(done);
-    if (head !== null) return { file, revision: head.revision };
+    if (head !== null && head.revision >= (newest?.revision ?? 0)) {
+      newest = { file, revision: head.revision };
+    }
   }
-  return `${place.name} has no readable snapshot of this cluster; --snapshot-dir sets another place`;
+  return newest ??
+    `${place.name} has no readable snapshot of this cluster; --snapshot-dir sets another place`;
 }

@@ -70,5 +70,5 @@ Deno.test("only the oldest of one name are removed", () => {
   const prune = (label: string, keep: number) => filesToPrune(names, { label, keep });
   assert.deepEqual(prune("scheduled", 1), [files[2], files[3]]);
   assert.deepEqual(prune("scheduled", 3), []);
-  assert.deepEqual(prune("manual", 0), [files[1]]);
+  assert.deepEqual(prune("manual", 1), []);
 });

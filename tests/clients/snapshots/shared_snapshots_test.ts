@@ -1,5 +1,7 @@
 /** Tests of two clusters that store their snapshots in one directory. */
 import assert from "node:assert/strict";
+import { Buffer } from "node:buffer";
+import { cpSync } from "node:fs";
 import { join } from "node:path";
 import { knownCluster } from "../../../agents/operations/snapshots/identify_cluster.ts";
 import { denoDeps, openServedStore } from "../../../store/mod.ts";
@@ -46,6 +48,10 @@ systemTest(
       // A name of an earlier release can be of any cluster.
       await Deno.copyFile(join(shared, first), join(shared, OLD_NAME));
 
+      // 0 would remove all snapshots, whereas k3s keeps all.
+      const zero = await balsa("snapshot", "prune", "--snapshot-retention", "0", ...places[1]);
+      assert.match(zero.stderr, /--snapshot-retention.* 1/);
+      assert.equal(files().length, 5);
       const pruned = await run("prune", "--snapshot-retention", "1", ...places[1]);
       assert.equal(pruned.match(/^removed /gm)?.length, 1, pruned);
       const listed = await run("list", ...places[1]);
@@ -87,10 +93,11 @@ systemTest(
       const restored = join(directory, "restored");
       await run("restore", join(shared, OLD_NAME), "-d", restored, ...passphrase);
       // The copy of a cluster is another one: it leaves the snapshots of the first alone.
+      await save(places[0]);
       const none = await run(
         "prune",
         "--snapshot-retention",
-        "0",
+        "1",
         "-d",
         restored,
         "--snapshot-dir",
@@ -100,7 +107,7 @@ systemTest(
       // Also in its own directory, as after a restore in place.
       await Deno.rename(shared, join(restored, "snapshots"));
       assert.match(
-        await run("prune", "--snapshot-retention", "0", "-d", restored),
+        await run("prune", "--snapshot-retention", "1", "-d", restored),
         /^nothing to remove/,
       );
     } finally {
@@ -124,12 +131,46 @@ systemTest(
     const place = ["-d", join(directory, "damaged"), "--snapshot-dir", shared];
     const listed = await run("list", ...place);
     for (const name of names) assert.ok(listed.includes(name), listed);
-    const pruned = await balsa("snapshot", "prune", "--snapshot-retention", "0", ...place);
+    const pruned = await balsa("snapshot", "prune", "--snapshot-retention", "1", ...place);
     assert.equal(pruned.code, 1, pruned.stdout);
     assert.equal(Array.from(Deno.readDirSync(shared)).length, 3);
     await Deno.remove(directory, { recursive: true });
   },
 );
+
+systemTest("an old copy saves beside later snapshots only as a new cluster", [], async () => {
+  const directory = await makeDataDir();
+  const [original, copy, restored, shared] = ["original", "copy", "restored", "shared"]
+    .map((name) => join(directory, name));
+  const write = async () => {
+    const options = { dataDirectory: join(original, "store") };
+    const { store } = await openServedStore(options, [], denoDeps({ logLevel: "error" }));
+    const value = Buffer.from('{"metadata":{"name":"kube-system","uid":"1"}}');
+    await store.put({ kind: "put", key: Buffer.from("/registry/namespaces/kube-system"), value });
+    await store.close();
+  };
+  const passphrase = ["--snapshot-passphrase-file", join(directory, "passphrase")];
+  await Deno.writeTextFile(passphrase[1], "a long secret passphrase");
+  const save = (
+    dataDir: string,
+  ) => ["save", "-d", dataDir, "--snapshot-dir", shared, ...passphrase];
+  await write();
+  cpSync(original, copy, { recursive: true });
+  await write();
+  await run(...save(original));
+  const refused = await balsa("snapshot", ...save(copy));
+  assert.equal(refused.code, 1);
+  assert.match(refused.stderr, /copy is at revision 2, older than the snapshot \S+ in \S+, at 3/);
+  const [file, ...others] = Deno.readDirSync(shared);
+  assert.deepEqual(others, []);
+
+  await run("restore", join(shared, file.name), "-d", restored, ...passphrase);
+  changeRandomBit(join(copy, "store"), 0);
+  assert.equal((await balsa("member", "reset", "--repair", "-d", copy)).code, 0);
+  // Each has a lower revision than the one before it.
+  for (const dataDir of [copy, restored, original]) await run(...save(dataDir));
+  await Deno.remove(directory, { recursive: true });
+});
 
 systemTest("a path that begins with s3: is never a local directory", [], async () => {
   const directory = await makeDataDir();
