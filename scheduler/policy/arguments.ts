@@ -1,7 +1,7 @@
 /** Validates the arguments of a policy's calls. All functions throw `PolicyError`. */
 import type { NodeTable } from "../rows/node_table.ts";
 import type { JobRecord } from "./jobs/job.ts";
-import { NO_REST } from "./jobs/job_class.ts";
+import { NO_REST, type Position } from "./jobs/job_class.ts";
 import { PolicyError, show } from "./policy_error.ts";
 import type { JobSettings } from "./queue_policy.ts";
 import type { Target } from "./allocation/allocator.ts";
@@ -66,15 +66,12 @@ function toGpus(call: string, job: JobRecord, at: number, list: unknown): number
   );
 }
 
-export function toRank(
-  call: string,
-  job: JobRecord,
-  value: unknown,
-): { readonly rank: number; readonly rest: readonly number[] } {
-  if (isNumber(value)) return { rank: value, rest: NO_REST };
+export function toRank(call: string, job: JobRecord, value: unknown): Omit<Position, "id"> {
+  if (isNumber(value)) return { rank: value, second: 0, rest: NO_REST };
   // Unlike `every`, `findIndex` visits the holes of an array.
   if (Array.isArray(value) && value.length > 0 && value.findIndex(isNoNumber) < 0) {
-    return { rank: value[0], rest: value.slice(1) };
+    const rest = value.length > 2 ? value.slice(2) : NO_REST;
+    return { rank: value[0], second: value[1] ?? 0, rest };
   }
   return fail(call, job, `a rank is a number or an array of numbers, not ${show(value)}`);
 }

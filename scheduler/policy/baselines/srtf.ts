@@ -23,11 +23,7 @@ function runningBehind(cluster: Cluster, { priority, remainingMillis }: Job): Jo
 
 export default function srtf(): QueuePolicy {
   return {
-    // The same order as `[-priority, remaining]`, but numbers are faster to compare.
-    order: (job) =>
-      job.priority === 0
-        ? job.remainingMillis
-        : [-job.priority * Infinity, -job.priority, job.remainingMillis],
+    order: (job) => [-job.priority, job.remainingMillis],
     schedule(cluster) {
       let behind: Job[] | undefined;
       for (const job of cluster.preemptors()) {

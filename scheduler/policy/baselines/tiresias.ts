@@ -38,9 +38,7 @@ export default function tiresias(): QueuePolicy {
     // A sweep reaches every policy with that name, and users' own often have a `threshold`.
     parameters: { threshold_gpu_seconds: threshold },
     setup: ({ parameters }) => void (threshold = Number(parameters.threshold_gpu_seconds)),
-    // The same order as `[-priority, level]`, but numbers are faster to compare.
-    order: (job) =>
-      job.priority === 0 ? levelOf(job) : [-job.priority * Infinity, -job.priority, levelOf(job)],
+    order: (job) => [-job.priority, levelOf(job)],
     schedule(cluster) {
       let behind: Job[] | undefined;
       for (const job of cluster.preemptors()) {

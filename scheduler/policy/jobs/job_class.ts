@@ -7,7 +7,9 @@
 export interface Position {
   readonly id: number;
   readonly rank: number;
-  /** Further elements of the rank. */
+  /** The next element of the rank, which thus needs no array for two; absent ones count as 0. */
+  readonly second: number;
+  /** Further elements. */
   readonly rest: readonly number[];
 }
 
@@ -17,6 +19,7 @@ export const NO_REST: readonly number[] = [];
 export class ClassMember implements Position {
   readonly id: number;
   rank = 0;
+  second = 0;
   rest = NO_REST;
   /** Expected time on nodes. */
   lengthMillis = 0;
@@ -34,6 +37,7 @@ export class ClassMember implements Position {
 
 export function isBefore(a: Position, b: Position): boolean {
   if (a.rank !== b.rank) return a.rank < b.rank;
+  if (a.second !== b.second) return a.second < b.second;
   if (a.rest !== b.rest) {
     for (let i = 0; i < a.rest.length || i < b.rest.length; i++) {
       const [x, y] = [a.rest[i] ?? 0, b.rest[i] ?? 0];

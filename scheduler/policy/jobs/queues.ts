@@ -67,7 +67,7 @@ class Iteration {
 
   /** @returns false if the job has had its turn */
   pass(job: JobRecord): boolean {
-    this.after = { id: job.id, rank: job.rank, rest: job.rest };
+    this.after = { id: job.id, rank: job.rank, second: job.second, rest: job.rest };
     this.#seen ??= new Set();
     return this.#seen.size < this.#seen.add(job).size;
   }
@@ -157,13 +157,16 @@ export class Queues {
   }
 
   /** Changes the rank and the queue of a job, which can be in any state. */
-  move(job: JobRecord, { rank, rest }: Omit<Position, "id">, queue: string): void {
+  move(job: JobRecord, { rank, second, rest }: Omit<Position, "id">, queue: string): void {
     const jobClass = job.jobClass as PendingClass | null;
-    if (rank === job.rank && rest === job.rest && queue === job.queue) return;
+    if (rank === job.rank && second === job.second && rest === job.rest && queue === job.queue) {
+      return;
+    }
     const isMoved = jobClass !== null && queue !== job.queue;
     if (isMoved) this.remove(job);
     else jobClass?.remove(job);
     job.rank = rank;
+    job.second = second;
     job.rest = rest;
     job.queue = queue;
     if (isMoved) this.add(job);

@@ -19,6 +19,7 @@ export class Shelved<C> extends ClassMember {
     super(head.id);
     this.jobs = jobs;
     this.rank = head.rank;
+    this.second = head.second;
     this.rest = head.rest;
     this.lengthMillis = root.shortestMillis;
     this.isSingle = isLeaf(root);
@@ -56,7 +57,7 @@ export class Shelf<C extends ShelvedClass<ClassMember>> extends JobClass<Shelved
   update(jobs: C): void {
     const { head, place, root } = jobs;
     const isSame = place !== null && head !== null && place.id === head.id &&
-      place.rank === head.rank && place.rest === head.rest &&
+      place.rank === head.rank && place.second === head.second && place.rest === head.rest &&
       place.lengthMillis === root!.shortestMillis && (!place.isSingle || isLeaf(root!));
     if (isSame) return;
     if (place !== null) this.remove(place);
