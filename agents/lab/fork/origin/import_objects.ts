@@ -60,13 +60,12 @@ export function toOrigin(read: ReadCluster): Origin {
   const { objects: completed, facts, gaps } = completeCopy(read);
   const objects = withImplied({ ...read, objects: completed });
   const values = new Map<string, Uint8Array>();
-  const classes = objects.get(rows.priorityClasses) ?? [];
   for (const [resource, items] of objects) {
     const prefix = storagePrefix(resource);
     for (const item of items) {
       const { namespace = "default", name = "", uid } = item.metadata;
       const key = storageKey(prefix, resource.namespaced ? namespace : "", name);
-      const object = uid ? item : asCreated(resource, item, { key, nowMillis, classes });
+      const object = uid ? item : asCreated(resource, item, { key, nowMillis });
       values.set(key, encodeCopied(resource, object));
     }
   }
@@ -133,7 +132,7 @@ function withImplied({ objects, nowMillis }: ReadCluster): ReadCluster["objects"
 function asCreated(
   resource: Resource,
   object: KubeObject,
-  { key, nowMillis, classes }: { key: string; nowMillis: number; classes: readonly KubeObject[] },
+  { key, nowMillis }: { key: string; nowMillis: number },
 ): KubeObject {
   const draft = structuredClone(object);
   const uid = createHash("sha256").update(key).digest("hex")
@@ -149,10 +148,7 @@ function asCreated(
   prepareForCreate?.(draft, { nowMillis, newUid: () => uid });
   const errors = (validateCreate ?? validate)?.(draft) ?? [];
   if (errors.length > 0) throw invalid(resource, metadata.name ?? "", errors);
-  if (resource === rows.pods) {
-    const named = classes.find((it) => it.metadata.name === draft.spec.priorityClassName);
-    draft.spec.priority ??= named?.value ?? 0;
-  }
+  if (resource === rows.pods) draft.spec.priority ??= 0;
   return object.status ? { ...draft, status: { ...draft.status, ...object.status } } : draft;
 }
 

@@ -20,6 +20,7 @@ import { withRunningPolicy } from "../fork_policy.ts";
 import { nameOf, type Origin } from "../image.ts";
 import { COPIED, customResourceOf, toOrigin } from "./import_objects.ts";
 import { fromRecording } from "./recorded_objects.ts";
+import { admitWritten } from "./written_objects.ts";
 
 /** The time of files that contain none: a Monday, as in other simulations. */
 const DEFAULT_MILLIS = Date.UTC(2026, 0, 5);
@@ -93,7 +94,7 @@ export function originOf(all: readonly KubeObject[], source: string): Origin {
   const lists = new Map<Resource, Map<string, KubeObject>>();
   const [unknownFields, unknownKinds] = [new Set<string>(), new Set<string>()];
   let latest = "";
-  for (const given of all) {
+  for (const given of admitWritten(all, source)) {
     const served = resourceOf(given) ??
       custom.find(({ group, kind }) => kind === given.kind && given.apiVersion?.startsWith(group));
     const { storedAs: as } = served ?? {};

@@ -1,6 +1,14 @@
 /** Tests of the sources of forks: recordings and manifests. */
 import assert from "node:assert/strict";
-import { deployment, node, podsIn, podSpec, send } from "../../../../tests/support/fork_objects.ts";
+import {
+  cronJob,
+  deployment,
+  node,
+  objectOf,
+  podsIn,
+  podSpec,
+  send,
+} from "../../../../tests/support/fork_objects.ts";
 import { pods } from "../../../api/resources.ts";
 import type { Pod } from "../../../api/types.ts";
 import { encodeNode, encodeSpec } from "../../../kube_scheduler/encode.ts";
@@ -80,4 +88,36 @@ Deno.test("manifests without nodes, or with invalid objects, are rejected by nam
     /"web" is invalid: spec.replicas/,
   );
   assert.throws(() => originOf([{ ...node("a", 1), metadata: {} }], "f.yaml"), /no metadata.name/);
+});
+
+Deno.test("annotations that a fork would ignore are rejected, unless a cluster has stored them", () => {
+  const annotated = (annotations: Record<string, string>) => ({
+    ...deployment("web", 1, podSpec(1)),
+    metadata: { name: "web", annotations },
+  });
+  const cases = [
+    [annotated({ "balsa.dev/arrival": "1h" }), /Deployment web: .* remove balsa.dev\/arrival/],
+    [annotated({ "balsa.dev/duration": "1h" }), /only to pods and their templates/],
+    [cronJob("c", "* * * * *", { "balsa.dev/after": "web" }), /remove balsa.dev\/after/],
+    [cronJob("c", "* * * * *", { "balsa.dev/duration": "1 hour" }), /is not a time such as 90s/],
+  ] as const;
+  for (const [object, error] of cases) {
+    assert.throws(() => originOf([node("a", 1), object], "f.yaml"), error);
+    originOf([node("a", 1), { ...object, metadata: { ...object.metadata, uid: "1" } }], "f.yaml");
+  }
+});
+
+Deno.test("the pods of manifests get the priorities of their classes, or a missing class is named", () => {
+  const usual = objectOf("scheduling.k8s.io/v1", "PriorityClass", "usual", {
+    value: 7,
+    globalDefault: true,
+  });
+  const priorityOf = (more: Record<string, string>) => {
+    const pod = objectOf("v1", "Pod", "p", { spec: podSpec(1, more) });
+    const { image } = originOf([node("a", 1), usual, pod], "f.yaml");
+    return objectsOf(image, pods)[0].spec.priority;
+  };
+  assert.equal(priorityOf({}), 7);
+  assert.equal(priorityOf({ priorityClassName: "system-cluster-critical" }), 2_000_000_000);
+  assert.throws(() => priorityOf({ priorityClassName: "high" }), /PriorityClass high is missing/);
 });

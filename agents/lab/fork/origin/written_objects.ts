@@ -1,0 +1,38 @@
+/** PURE. Treats the objects that a user has written, unlike those that a cluster has stored. */
+import type { KubeObject } from "../../../api/meta.ts";
+import type { Pod } from "../../../api/types.ts";
+import { DURATION } from "../../../kubelet/hollow/annotations.ts";
+import { StartupError } from "../../../machine/startup_error.ts";
+import { AFTER } from "../../simulation/engine/dependencies.ts";
+import { PriorityClasses } from "../../simulation/traces/priority_classes.ts";
+import { ARRIVAL, readTimes } from "../../simulation/traces/times.ts";
+import { builtInKindOf } from "../../sources/built_in_kind.ts";
+
+/**
+ * Gives pods the priorities of admission.
+ * Errors: throws StartupError for input that a fork would ignore.
+ */
+export function admitWritten(objects: readonly KubeObject[], source: string): KubeObject[] {
+  const classes = new PriorityClasses(objects);
+  return objects.map((object) => {
+    const { kind, metadata } = object;
+    if (metadata?.uid) return object;
+    const admitted = builtInKindOf(object) === "Pod" ? classes.admit(object as Pod) : object;
+    const [problem = ignoredAnnotation(object)] = classes.problems;
+    if (problem === "") return admitted;
+    throw new StartupError(`${source}: ${kind} ${metadata?.name}: ${problem}`);
+  });
+}
+
+/** @returns "" = it has none */
+function ignoredAnnotation(object: KubeObject): string {
+  const template = (object.spec?.jobTemplate ?? object).spec?.template;
+  for (const { metadata } of [object, template ?? {}]) {
+    const times = readTimes({ annotations: metadata?.annotations ?? {} }, "it");
+    if ("reason" in times) return times.reason;
+    const delay = times.arrivalMillis ? ARRIVAL : metadata?.annotations?.[AFTER] && AFTER;
+    if (delay) return `a fork starts with all objects; remove ${delay}, or use balsa simulate`;
+  }
+  if (object.kind === "Pod" || object.metadata?.annotations?.[DURATION] === undefined) return "";
+  return `in a fork, ${DURATION} applies only to pods and their templates; move or remove it`;
+}
