@@ -75,10 +75,16 @@ export async function loadWorkload(
   const skipped: SkippedRow[] = [];
   const read = await named(
     "--quotas",
-    () => readQuotas(quotas, workload, (it) => skipped.push(it)),
+    () => readQuotas(quotas, workload, (it) => skipped.push(it), isExcerpt(source)),
   );
   checkSkipped(skipped);
-  return { ...loaded, workload: { ...workload, quotas: read } };
+  return { workload: { ...workload, quotas: read }, skipped: [...loaded.skipped, ...skipped] };
+}
+
+function isExcerpt(source: WorkloadSource): boolean {
+  if (source.kind !== "trace") return false;
+  const { part, period, workload } = source.options;
+  return part < 1 || Boolean(period ?? workload);
 }
 
 export function emptyWorkload(

@@ -65,6 +65,69 @@ Deno.test("a job with more CPUs than a node is a gang, and one that can never st
   }
 });
 
+Deno.test("a published trace runs although one of its pods fits none of its nodes", async () => {
+  const nodes = fileOf("openb_node_list_gpu_node.csv", GPU_NODE);
+  const pods = fileOf("openb_pod_list_gpuspec33.csv", [
+    "name,cpu_milli,memory_mib,num_gpu,gpu_milli,creation_time,deletion_time",
+    "large,120000,1,8,1000,0,100",
+    "small,1000,1,1,1000,0,10",
+  ]);
+  const trace = { kind: "trace", paths: [nodes, pods], options: WHOLE_TRACE } as const;
+  for (const source of [{ kind: "tables", nodes, pods } as const, trace]) {
+    const [{ unfinished_jobs, makespan_seconds }] = (await runSource(source)).map(metricsOf);
+    assert.deepEqual([unfinished_jobs, makespan_seconds], [1, 10]);
+  }
+  const own = fileOf("nodes.csv", GPU_NODE);
+  for (const source of [{ kind: "tables", nodes: own, pods } as const, { ...trace, nodes: own }]) {
+    await assert.rejects(runSource(source), /job large can never start/);
+  }
+});
+
+Deno.test("only an empty duration means that a job never ends", async () => {
+  const heads = {
+    duration: "arrival,gpus",
+    deletion_time: "name,cpu_milli,memory_mib,num_gpu,gpu_milli",
+  };
+  for (const [column, head] of Object.entries(heads)) {
+    const rowOf = (time: string) => `${head.replace(/\w+/g, "1")},${time}`;
+    const run = (time: string) =>
+      simulateFiles(GPU_NODE, [`${head},${column}`, rowOf("9"), rowOf(time)]);
+    assert.equal((await run(""))[0].makespan_seconds, 9);
+    for (const text of ["NaN", "null", "None"]) {
+      await assert.rejects(run(text), new RegExp(`jobs.csv: line 3: ${column} is "${text}"`));
+    }
+  }
+});
+
+Deno.test("the quotas of a whole trace also serve a period in which a tenant has no job", async () => {
+  const log = fileOf("sacct.txt", [
+    "JobID|User|Submit|Elapsed|AllocTRES",
+    "1|ann|2026-01-01T10:00:00|00:01:40|cpu=2,node=1",
+    "2|ann|2026-01-01T10:00:00|00:01:40|cpu=2,node=1",
+    "3|bob|2026-01-02T10:00:00|00:01:40|cpu=2,node=1",
+  ]);
+  const fromMillis = Date.UTC(2026, 0, 1);
+  const period = { text: "one day", fromMillis, toMillis: fromMillis + 86_400_000 };
+  const source = { kind: "trace", paths: [log], options: { ...WHOLE_TRACE, period } } as const;
+  const quotas = fileOf("quotas.csv", ["tenant,cpus", "ann,2", "bob,2"]);
+  assert.equal(metricsOf((await runSource(source, { quotas }))[0]).makespan_seconds, 200);
+  assert.match((await loadWorkload(source, quotas)).skipped[0].reason, /has tenant bob/);
+});
+
+Deno.test("ranks are compared element by element, and absent elements count as 0", async () => {
+  const policy = moduleOf(
+    `order: (job) => ({ a: [1, 2], b: [1, 1, 2], c: [1, 1, 1], d: 1, e: [1, -1], f: [0, 9] })[job.name],
+    schedule(cluster) { for (const job of cluster.fitting()) cluster.start(job); }`,
+    "ranks.js",
+  );
+  const jobs = Array.from("abcdef", (name, at) => `${name},0,${10 ** at},8`);
+  const [metrics] = await simulateFiles(GPU_NODE, ["name,arrival,duration,gpus", ...jobs], {
+    policies: [policy],
+  });
+  // Each job, from f to a, delays those behind it.
+  assert.equal(metrics.job_waiting_mean_seconds, 543_210 / 6);
+});
+
 Deno.test("every format shows that a policy has left a job unfinished, also with one seed", async () => {
   const lazy = moduleOf(
     `schedule(cluster) {

@@ -13,8 +13,8 @@ import { type Amounts, MEBIBYTE, nodeOf, type TracedPod } from "./workload_build
 const MIG_COLUMN = "nvidia_com_mig_";
 
 const PRIORITIES =
-  "with the column priority, baselines start pods with a higher value first, and policies that only filter and score evict pods with " +
-  "a lower value; rename the column to read it as a label";
+  "with the column priority, baselines start pods with a higher value first, and policies that " +
+  "only filter and score evict pods with a lower value; rename the column to read it as a label";
 
 export const OPENB_NODES: TableLayout = {
   ...tableWithHeader("openb_node_list", ["sn", "cpu_milli", "memory_mib"], ["gpu", "model"]),
@@ -136,9 +136,9 @@ function timesOf(
 ): Pick<TracedPod, "arrivalMillis" | "durationMillis"> {
   const arrival = row.optionalMillis(row.has("creation_time") ? "creation_time" : "arrival") ?? 0;
   const start = row.optionalMillis("scheduled_time") ?? arrival;
-  const end = row.optionalMillis("deletion_time");
+  const end = row.optionalDuration("deletion_time");
   const untilEnd = end === null ? null : end - start;
-  const millis = row.has("deletion_time") ? untilEnd : row.optionalMillis("duration");
+  const millis = row.has("deletion_time") ? untilEnd : row.optionalDuration("duration");
   if (millis !== null && millis < 0) {
     notes.add("pods that are deleted before they start have a duration of 0");
   }

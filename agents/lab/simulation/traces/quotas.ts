@@ -1,18 +1,22 @@
 /** Quotas of tenants, from a table with the columns `tenant`, and `gpus` or `cpus` or both. */
 import { GPU_MILLI } from "../../../../scheduler/mod.ts";
 import type { Quota, SkippedRow, Workload } from "../workload.ts";
-import { readTable, type Row, tableWithHeader, Unreadable } from "./table.ts";
+import { Omitted, readTable, type Row, tableWithHeader, Unreadable } from "./table.ts";
 
 const QUOTAS = tableWithHeader("quotas", ["tenant"], ["gpus", "cpus"]);
 
 /** Names of columns that were meant as a limit; others, such as a comment, are ignored. */
 const RESOURCE = /gpu|cpu|mem/;
 
-/** Errors: rejects with TextFileError, SyntaxError. */
+/**
+ * @param isExcerpt true if the workload is a part of a trace, and so can lack tenants
+ * Errors: rejects with TextFileError, SyntaxError.
+ */
 export async function readQuotas(
   file: string,
   { pods }: Workload,
   skip: (row: SkippedRow) => void,
+  isExcerpt = false,
 ): Promise<ReadonlyMap<string, Quota>> {
   const tenants = new Set(pods.flatMap(({ tenant }) => tenant ?? []));
   if (tenants.size === 0) {
@@ -28,6 +32,7 @@ export async function readQuotas(
     if (gpus === null && cpus === null) throw new Unreadable("gpus and cpus are both empty");
     if (quotas.has(tenant)) throw new Unreadable(`tenant ${tenant} already has a quota`);
     if (!tenants.has(tenant)) {
+      if (isExcerpt) throw new Omitted(`no pod in this part of the trace has tenant ${tenant}`);
       throw new Unreadable(
         `no pod belongs to tenant ${tenant}; correct its name, or delete the row`,
       );

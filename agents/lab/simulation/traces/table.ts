@@ -143,6 +143,13 @@ export class Row {
     return Math.round((((days * 24 + hours) * 60 + minutes) * 60 + seconds) * 1000);
   }
 
+  /** As `optionalMillis`, but only an empty cell is missing: `NaN` can be a failed computation. */
+  optionalDuration(column: string): number | null {
+    const [millis, text] = [this.optionalMillis(column), this.text(column)];
+    if (millis !== null || text === "") return millis;
+    return fail(`${column} is ${JSON.stringify(text)}; set a time, or leave it empty for no end`);
+  }
+
   /** Additional columns with a prefix, each with the rest of its name. */
   *columnsLike(start: string): Generator<readonly [rest: string, column: string]> {
     for (const column of this.#columns.keys()) {
