@@ -45,6 +45,11 @@ const CONTROLLERS: ReadonlySet<string> = new Set([
   "Job",
 ]);
 
+const POD_ANNOTATIONS = [
+  ...[AFTER, ARRIVAL, DURATION, ESTIMATE],
+  ...["exit-code", "usage-cpu", "usage-memory"].map((name) => `balsa.dev/${name}`),
+];
+
 /** @param skip called for objects with invalid fields, and for duplicates */
 export function objectsOf(
   files: readonly ManifestFile[],
@@ -68,7 +73,19 @@ function decode(object: KubeObject): KubeObject | { readonly reason: string } {
   if (resource === undefined) return object;
   const checked = checkAs(resource, object);
   if (checked.kind === "error") return { reason: checked.message };
-  return { ...checked.value, metadata: checked.value.metadata ?? {} };
+  const decoded = { ...checked.value, metadata: checked.value.metadata ?? {} };
+  // A dump has no typing errors, but can be of a later version.
+  const [unknown] = decoded.metadata.uid
+    ? []
+    : [...checked.unknown, ...unknownAnnotations(decoded)];
+  return unknown === undefined ? decoded : { reason: unknown };
+}
+
+function unknownAnnotations({ kind, metadata, spec }: KubeObject): string[] {
+  const ofPod = kind === "Pod" ? metadata : (spec?.jobTemplate?.spec ?? spec)?.template?.metadata;
+  return Object.keys(ofPod?.annotations ?? {})
+    .filter((key) => /^balsa(\.dev)?\//.test(key) && !POD_ANNOTATIONS.includes(key))
+    .map((key) => `unknown annotation ${key}; pods can have ${POD_ANNOTATIONS.join(", ")}`);
 }
 
 /** @returns nodes, pods by arrival, and skipped objects */

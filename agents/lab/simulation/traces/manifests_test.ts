@@ -20,6 +20,16 @@ Deno.test("a Job's own arrival applies, and its own duration is rejected", () =>
   );
 });
 
+Deno.test("a mistyped field or annotation is named, except in a dump", () => {
+  const reasonOf = (metadata: string, fields = "") =>
+    read(objectOf("v1", "Pod", `name: a, ${metadata}`, `spec: {${CONTAINERS}, ${fields}}`))
+      .skipped.map(({ reason }) => reason).join();
+  assert.match(reasonOf("labels: {}", "nodeSelecter: {a: b}"), /unknown field "spec.nodeSelecter"/);
+  assert.match(reasonOf("annotations: {balsa/run-seconds: '1'}"), /run-seconds; .*dev\/duration/);
+  assert.equal(reasonOf("annotations: {balsa.dev/exit-code: '0', example.com/a: b}"), "");
+  assert.equal(reasonOf("uid: u", "laterField: 1"), "");
+});
+
 Deno.test("pods are spread and follow bound volumes; other claims are rejected", () => {
   const podOf = (name: string) =>
     objectOf(

@@ -20,7 +20,8 @@ export const ATTRIBUTES = [
 
 /** Errors: throws Unreadable. */
 export function attributesOf(row: Row): Partial<TracedPod> {
-  const limitMillis = row.optionalMillis("time_limit") ?? undefined;
+  // As in Slurm, 0 is no limit.
+  const limitMillis = row.optionalMillis("time_limit") || undefined;
   return {
     after: parseAfter(row.text("after")),
     gang: row.text("gang"),
@@ -59,7 +60,7 @@ const LOOKALIKES: readonly (readonly [columns: readonly string[], unit: string, 
   [
     ["estimate", "time_limit"],
     "seconds",
-    /estimat|(^|_)est_|time_?limit|wall_?(time|clock)|req\w*time/,
+    /estimat|(^|_)est_|time_?limit|wall_?(time|clock)|(req|max)\w*time/,
   ],
   [["pods"], "", /^(n|num|number_of)?_?(nodes|workers|replicas|pods)$|^(node|worker)_(num|count)$/],
   [["creation_time", "arrival"], "seconds", /arr?iv|submi/],
@@ -67,7 +68,9 @@ const LOOKALIKES: readonly (readonly [columns: readonly string[], unit: string, 
   [["max_pods"], "", /^max\w*_(gpus?|workers|replicas|size|nodes)$/],
   [["min_pods"], "", /^min\w*_(gpus?|workers|replicas|size|nodes)$/],
   [["priority"], "", /^prio/],
-  [["after"], "", /^depend/],
+  [["after"], "", /^(depend|deps$|parents?$)/],
+  [["gang"], "", /^gang_/],
+  [["spot"], "", /^(is_)?(preempt[ia]ble|spot)$/],
 ];
 
 export interface OwnColumns {

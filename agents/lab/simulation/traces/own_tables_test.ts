@@ -162,6 +162,7 @@ Deno.test("a column that resembles an absent one is rejected by its name", async
   const cases = {
     ...{ gpu_count: "gpus", ngpus: "gpus", gpu_type: "gpu_spec", memory_gb: "memory_mib" },
     ...{ walltime: "estimate", num_nodes: "pods", prio: "priority" },
+    ...{ max_runtime: "estimate", deps: "after", gang_id: "gang", preemptible: "spot" },
   };
   for (const [name, known] of Object.entries(cases)) {
     await assert.rejects(
@@ -185,10 +186,15 @@ Deno.test("a column that resembles an absent one is rejected by its name", async
 Deno.test("a job has its share and its time limit; empty amounts and clock times are read", async () => {
   const { pods } = await load(
     "arrival,duration,gpus,gpu_milli,time_limit,estimate",
-    ...["0,1:00:00,1,500,,", "0:00:01,100,,,60,", "2,,1,1000,1-00:00:00,5"],
+    ...["0,1:00:00,1,500,,", "0:00:01,100,,,60,", "2,,1,1000,1-00:00:00,5", "3,9,,,0,"],
   );
   assert.deepEqual(
     pods.map((it) => [it.arrivalMillis, gpuMilliOf(it), it.durationMillis, it.estimateMillis]),
-    [[0, 500, 3_600_000, undefined], [1000, 0, 60_000, 60_000], [2000, 1000, 86_400_000, 5000]],
+    [[0, 500, 3_600_000, undefined], [1000, 0, 60_000, 60_000], [2000, 1000, 86_400_000, 5000], [
+      3000,
+      0,
+      9000,
+      undefined,
+    ]],
   );
 });
