@@ -13,19 +13,12 @@ import { ApiError } from "../../api/status.ts";
 import type { Client } from "../../client/client.ts";
 import { findServedKind } from "../../client/find_resource.ts";
 import type { ObjectReference } from "./object_reference.ts";
-import { hasTemplateOf } from "./plan_removal.ts";
+import { hasTemplateOf, type Holder } from "./plan_removal.ts";
 
 const DATA = [persistentVolumeClaims, persistentVolumes, namespaces, customResourceDefinitions];
 
 /** Finds an object, with its `apiVersion` and `kind`; null = it or its kind does not exist. */
 export type Find = (reference: ObjectReference) => Promise<KubeObject | null>;
-
-/** An object, and the claims, volumes, Namespaces and definitions that it is or owns. */
-export interface Holder {
-  /** Null = an owner that can't be found. */
-  readonly object: KubeObject | null;
-  readonly data: KubeObject[];
-}
 
 /** It remembers the kinds, because finding a custom one lists all definitions. */
 export function finderOf(client: Client): Find {

@@ -3,7 +3,6 @@
  * that it needs, and what others have taken over. Only `kubectl delete` deletes those.
  */
 import type { KubeObject } from "../../api/meta.ts";
-import type { Holder } from "./held_data.ts";
 import { findApplier } from "./managers.ts";
 import { typeOf } from "./object_reference.ts";
 
@@ -12,6 +11,13 @@ export const PROTECTED = "balsa.dev/protected";
 /** Annotation of a Secret, with the UIDs of claims and volumes. It outlasts their workload. */
 export const NEEDED_BY = "balsa.dev/needed-by";
 export const POLICY = "helm.sh/resource-policy";
+
+/** An object, and the claims, volumes, Namespaces and definitions that it is or owns. */
+export interface Holder {
+  /** Null = an owner that can't be found. */
+  readonly object: KubeObject | null;
+  readonly data: KubeObject[];
+}
 
 export interface RemovalState {
   /** They leave together. */

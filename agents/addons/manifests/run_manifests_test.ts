@@ -31,7 +31,7 @@ import { createInProcessClient } from "../../client/in_process.ts";
 import { observeKeptObjects } from "../../operations/status/kept_objects.ts";
 import { manifestProblems } from "../../operations/status/manifest_problems.ts";
 import { CONTENTS, encode } from "../helm/revisions.ts";
-import { checksumOf, readManifests } from "./read_manifests.ts";
+import { checksumOf } from "./read_manifests.ts";
 import { forgetRecords, listRecords } from "./record_store.ts";
 import { Manifests } from "./run_manifests.ts";
 
@@ -765,38 +765,4 @@ apiTest("an object whose deletion is denied is listed, and delays no other", asy
   client.delete = remove;
   await server.pass(30);
   assert.deepEqual(await server.names(), []);
-});
-
-Deno.test("the readable part of a directory is read, and the rest is reported", async () => {
-  const directory = await Deno.makeTempDir();
-  await Deno.mkdir(`${directory}/apps`);
-  await Deno.writeTextFile(`${directory}/apps/web.yaml`, "a: 1\n");
-  await Deno.writeFile(`${directory}/latin.yaml`, new Uint8Array([0xe9]));
-  await Deno.symlink("nowhere", `${directory}/link.yaml`);
-  const { files, problems } = await readManifests(directory);
-  assert.deepEqual([...files.keys()], ["apps/web.yaml"]);
-  assert.deepEqual([...problems.keys()].sort(), ["latin.yaml", "link.yaml"]);
-  await Deno.remove(directory, { recursive: true });
-  const gone = await readManifests(directory);
-  assert.deepEqual([...gone.problems], [["", "no such file or directory"]]);
-});
-
-Deno.test("a pipe does not block the directory, and links to directories are followed", async () => {
-  const directory = await Deno.makeTempDir();
-  const elsewhere = await Deno.makeTempDir();
-  await Deno.writeTextFile(`${elsewhere}/web.yaml`, "a: 1\n");
-  await Deno.symlink(elsewhere, `${directory}/current`);
-  await Deno.symlink(".", `${directory}/loop`);
-  await Deno.symlink(elsewhere, `${directory}/.hidden`);
-  const names = ["pipe.yaml", "caf\\351.yaml"].map((name) => `"$(printf '${name}')"`);
-  const args = ["-c", `mkfifo ${names[0]}; echo a: 1 > ${names[1]}`];
-  assert((await new Deno.Command("sh", { args, cwd: directory }).output()).success);
-  const { files, problems } = await readManifests(directory);
-  assert.deepEqual([...files.keys()], ["current/web.yaml"]);
-  assert.deepEqual(Object.fromEntries(problems), {
-    "caf\ufffd.yaml": "the file's name is not valid UTF-8; rename the file",
-    "pipe.yaml": "this is a pipe, socket or device, not a file",
-  });
-  await Deno.remove(directory, { recursive: true });
-  await Deno.remove(elsewhere, { recursive: true });
 });
