@@ -128,7 +128,10 @@ systemTest(
       for (const path in files) assert.equal(await hashFile(join(root, path)), files[path], path);
       assert.equal(formats.storeLog, 1);
       const { optionalDependencies } = JSON.parse(read("package.json"));
-      assert.deepEqual(new Set(Object.values(optionalDependencies)), new Set([deno]));
+      const ofLinux = ["arm64", "x64"].map((cpu) =>
+        optionalDependencies[`@deno/linux-${cpu}-glibc`]
+      );
+      assert.deepEqual([deno, ...ofLinux], Array(3).fill(PINNED_DENO));
       assert.match(read("licences/deno.txt"), /the Deno authors/);
       for (const name of ["zod", "yaml", "ws", "@peculiar/x509", "tslib"]) {
         assert(read("licences/packages.txt").includes(`=== ${name} `), name);
