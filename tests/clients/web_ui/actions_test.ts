@@ -341,8 +341,12 @@ async function hugeNumberIsRejected({ kubectl, page }: Operator): Promise<void> 
   await kubectl.ok("create -f -", deploymentOf("huge", 1));
   await open(page, "deployment/huge");
   await ask(page, "Scale", "99999999999");
-  await confirm(page);
-  await shows(page, 'huge: "99999999999" is not a number of replicas from 0 to 2147483647.');
+  await shows(page, '"99999999999" is not a number of replicas from 0 to 2147483647.');
+  for (const value of ["-1", "1.5"]) {
+    await page.locator("dialog input").fill(value);
+    await shows(page, `"${value}" is not a number of replicas`);
+    assert.ok(await page.$("dialog button.main:disabled"));
+  }
 }
 
 operatorTest("actions do what kubectl does, and only to objects in the state that the user saw", {

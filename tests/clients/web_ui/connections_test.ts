@@ -4,7 +4,7 @@ import { connect } from "node:net";
 import { join } from "node:path";
 import type { Page } from "puppeteer-core";
 import { freePort } from "../../free_port.ts";
-import { shows, visit, withBrowser } from "../../system/browser.ts";
+import { press, shows, visit, withBrowser } from "../../system/browser.ts";
 import { HOLLOW, Kubectl, makeDataDir, startBalsa, startCluster } from "../../system/cluster.ts";
 import { checkStop, systemTest } from "../../system/tools.ts";
 import { linkOf, startRelay, type Traffic, trafficOf } from "../../system/web_ui_helpers.ts";
@@ -96,6 +96,17 @@ systemTest(
           await kubectl.ok("create configmap restarted --from-literal=a=b");
           await shows(page, "default/restarted");
           await page.waitForSelector(".problem", { hidden: true });
+        });
+        await test.step("a sign-out during an outage ends the session afterwards", async () => {
+          const token = await page.evaluate(() => sessionStorage.getItem("balsa-token"));
+          await cluster.stop();
+          await press(page, "Sign out");
+          await shows(page, "Your session is not yet ended on the server.");
+          cluster = await startCluster(place);
+          await page.waitForSelector(".problem", { hidden: true });
+          const statusOf = async (token: string | null) =>
+            (await fetch("/api", { headers: { authorization: `Bearer ${token}` } })).status;
+          assert.equal(await page.evaluate(statusOf, token), 401);
         });
         await test.step("balsa ui has one connection to the cluster, too", async () => {
           using relay = await startRelay(() => connect(place.port, "127.0.0.1"));

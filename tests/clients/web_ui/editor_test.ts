@@ -172,6 +172,12 @@ async function textSurvives(operator: Operator): Promise<void> {
   await shows(page, "Deployment typed was deleted.");
   assert.match(await editorText(page), /redis/);
   await press(page, "Discard changes");
+  assert.equal(questions.at(-1), "Discard the changes? Your unsaved text is lost.");
+  assert.match(await editorText(page), /redis/);
+  operator.agrees = true;
+  await press(page, "Discard changes");
+  await page.waitForSelector("form.editor .buttons", { hidden: true });
+  operator.agrees = false;
 
   await visit(page, "#/create");
   await paste(page, "# my notes");
@@ -198,7 +204,10 @@ async function createAsks(operator: Operator): Promise<void> {
   await visit(page, "#/create");
   await writeDeployment(operator, "shop", "redis:7");
   await press(page, "Apply");
-  await shows(page, /Deployment shop already exists, and was not changed[^]*not set\s+redis:7/);
+  await shows(
+    page,
+    /Deployment shop already exists in the namespace default, and[^]*not set\s+redis:7/,
+  );
   assert.deepEqual(await violationsOf(page), []);
   await kubectl.ok("set image deployment/shop nginx=nginx:1.26");
   await press(page, "Update Deployment shop");
@@ -225,15 +234,21 @@ async function createAppliesAsKubectl({ kubectl, page }: Operator): Promise<void
     await paste(page, configMap("by-web", data));
     await press(page, "Apply");
     if (result === "updated") await press(page, "Update ConfigMap by-web");
-    await shows(page, `ConfigMap by-web ${result}`);
+    await shows(page, `ConfigMap by-web ${result} in the namespace default`);
     const { items: [own, twin] } = await objectOf(kubectl, "configmap by-web by-cli");
     assert.deepEqual(own.data, twin.data);
   }
   await kubectl.ok('patch configmap by-web by-cli -p {"data":{"a":"theirs"}}');
   const refusal = await kubectl.refused("apply --server-side -f -", configMap("by-cli", "a: e"));
   await press(page, "Apply");
-  await shows(page, /already exists, and can't be updated: Apply failed with 1 conflict/);
-  assert.match(refusal, /Apply failed with 1 conflict/);
+  await shows(page, /data.a\s+theirs\s+e\s+The update overwrites .* set by kubectl-patch\./);
+  assert.match(refusal, /1 conflict: conflict with "kubectl-patch"/);
+  await kubectl.ok('patch configmap by-web -p {"data":{"a":"newer"}}');
+  await press(page, "Update ConfigMap by-web");
+  await shows(page, /since the last preview[^]*data.a\s+newer\s+e/);
+  await press(page, "Update ConfigMap by-web");
+  await shows(page, "ConfigMap by-web updated");
+  assert.deepEqual((await objectOf(kubectl, "configmap/by-web")).data, { a: "e" });
 }
 
 async function createOwnsOnlyTyped({ kubectl, page }: Operator): Promise<void> {

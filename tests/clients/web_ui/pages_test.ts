@@ -77,6 +77,7 @@ systemTest(
         await page.locator("dialog input").fill("3");
         await page.keyboard.press("Enter");
         await kubectl.until("get deployment web", (text) => text.includes("3/3"));
+        page.once("dialog", (dialog) => void dialog.accept());
         await press(page, "Discard changes");
         await edit(page, "replicas: 3", "replicas: 4");
         await press(page, "Save");
@@ -198,6 +199,7 @@ systemTest(
         await kubectl.ok("label --overwrite serviceaccount one tier=theirs");
         await press(page, "Save");
         await shows(page, /Changes of others[^]*labels.tier\s+front\s+theirs/);
+        page.once("dialog", (dialog) => void dialog.accept());
         await press(page, "Discard changes");
         await page.waitForSelector(".merge", { hidden: true });
         await edit(page, "tier: theirs", "tier: mine");
@@ -291,6 +293,7 @@ systemTest(
         await page.keyboard.up("Control");
         await page.keyboard.type("sta");
         await press(page, "status");
+        page.once("dialog", (dialog) => void dialog.accept());
         await press(page, "Discard changes");
         await press(page, "Roll back");
         await click(page, "dialog button.main");

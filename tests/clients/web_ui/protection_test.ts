@@ -36,7 +36,7 @@ async function drainAsks(page: Page, kubectl: Kubectl): Promise<void> {
   await press(page, "Drain");
   await shows(page, `Cordon Node ${node}, and evict 2 pods?`);
   await shows(page, /only-copy\s+Will not return: .* Loses the data of emptyDir work\./);
-  await shows(page, /web-\S+\s+Is evicted; .* Waits until PodDisruptionBudget all allows it/);
+  await shows(page, /web-\S+\s+Will be evicted; .* Waits until PodDisruptionBudget all allows it/);
   await shows(page, "The drain will not end: budget default/all allows no disruption");
   await shows(page, /agent-\S+\s+Stays: belongs to DaemonSet agent/);
   assert.deepEqual(await violationsOf(page), []);

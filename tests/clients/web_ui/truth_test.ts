@@ -68,6 +68,16 @@ async function revisionHasItsSpan({ kubectl, page }: Operator): Promise<void> {
   assert.ok(from <= +created && +created <= to && to - from < 60_000, `${text}: ${created}`);
 }
 
+async function laterTimeIsFound({ kubectl, page }: Operator): Promise<void> {
+  await visit(page, "#/list/configmaps?namespace=default");
+  await press(page, "History");
+  await page.waitForSelector("input[name=time]");
+  await kubectl.ok("create configmap after-opening");
+  await page.locator("input[name=time]").fill("2100-01-01T00:00");
+  await press(page, "Go to time");
+  await shows(page, /after-opening\s+0/);
+}
+
 async function stringsStayStrings({ kubectl, page }: Operator): Promise<void> {
   const data = { a: "yes", b: "on", c: "no", d: "y", e: "1_000", on: "0o7" };
   const literals = Object.entries(data).map((pair) => `--from-literal ${pair.join("=")}`);
@@ -140,6 +150,7 @@ operatorTest("pages say what they show, and a sign-out ends all sessions that ca
   "a deleted and a terminating object": deletionIsShown,
   "the times of events in History": eventTimesAreExact,
   "the time of a revision": revisionHasItsSpan,
+  "a time after History was opened": laterTimeIsFound,
   "the YAML of History": stringsStayStrings,
   "the sessions of forks": sessionsOfForksEnd,
 });

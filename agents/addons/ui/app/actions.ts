@@ -26,6 +26,8 @@ export interface Action {
   readonly confirm?: string;
   /** Text of a question for a value. */
   readonly question?: string;
+  /** Why a value is no answer to it; "" = it is one. */
+  readonly check?: (value: string) => string;
   /** True = the question lists the pods of the nodes; the value is the accepted losses. */
   readonly isDrain?: boolean;
   /** A sentence about one of the objects, for the question; "" = none. */
@@ -57,6 +59,10 @@ export const ACTIONS: readonly Action[] = [
     subresource: "scale",
     applies: ({ subresources }) => subresources.includes("scale"),
     question: "Number of replicas",
+    check: (value) =>
+      /^\d+$/.test(value.trim()) && Number(value) <= MAX_REPLICAS
+        ? ""
+        : `"${value}" is not a number of replicas from 0 to ${MAX_REPLICAS}.`,
     note: ({ spec }) =>
       typeof spec?.replicas === "number" ? `It has ${countOf(spec.replicas)}.` : "",
     run: scale,
@@ -142,6 +148,7 @@ export const ACTIONS: readonly Action[] = [
     verb: "delete",
     applies: ({ verbs }) => verbs.includes("delete"),
     confirm: "Delete {}?",
+    note: ({ kind }) => kind === "Namespace" ? "All objects in it are deleted too." : "",
     run: remove,
   },
 ];
@@ -157,9 +164,6 @@ const countOf = (replicas: number) => replicas === 1 ? "1 replica" : `${replicas
 
 async function scale(session: Session, subject: Subject, value: string): Promise<string> {
   const replicas = Number(value);
-  if (!/^\d+$/.test(value.trim()) || replicas > MAX_REPLICAS) {
-    throw new Error(`"${value}" is not a number of replicas from 0 to ${MAX_REPLICAS}`);
-  }
   const patch = { spec: { replicas } };
   await write(session, subject, { kind: "patch", patch, subresource: "scale" });
   return `Scaled to ${countOf(replicas)}.`;

@@ -8,7 +8,8 @@ import type { FieldRow } from "./fields.ts";
 import { describeProblem } from "./data/live_list.ts";
 import { changesSince } from "./object_state.ts";
 import type { Target } from "./data/paths.ts";
-import { Outdated, write } from "./data/write.ts";
+import { RequestProblem } from "./data/session.ts";
+import { Outdated, type Seen, write } from "./data/write.ts";
 
 /** The server serves a new kind a moment after its definition. */
 const [MAX_DISCOVERIES, DISCOVERY_MILLIS] = [20, 500];
@@ -20,6 +21,8 @@ export type Outcome =
     readonly kind: "exists";
     readonly target: Target;
     readonly changes: readonly FieldRow[];
+    /** The field managers whose values the update overwrites. */
+    readonly managers: readonly string[];
     /** True if an update was refused, because the object has changed since the last preview. */
     readonly isRepeated: boolean;
     readonly update: () => Promise<Outcome>;
@@ -52,8 +55,9 @@ async function apply(
   target: Target,
   manifest: KubeObject,
   seen: KubeObject | null,
+  isForced = false,
 ): Promise<Outcome> {
-  const change = { kind: "apply", manifest } as const;
+  const change = { kind: "apply", manifest, isForced } as const;
   try {
     if (seen === null) await createApplied(shell, target, manifest);
     else await write(shell.session, { ...target, object: seen }, change);
@@ -61,14 +65,29 @@ async function apply(
   } catch (error) {
     if (!(error instanceof Outdated) || error.latest === null) throw error;
     const object = error.latest;
-    const { after } = await write(shell.session, { ...target, object }, change, { isDryRun: true })
+    const { after, managers } = await preview(shell, { ...target, object }, manifest)
       .catch((cause) => {
         throw new Error(`It already exists, and can't be updated: ${cause.message}`);
       });
     const changes = changesSince(object, after);
     if (changes.length === 0) return { kind: "unchanged", target };
-    const update = () => apply(shell, target, manifest, object).catch(problemOf);
-    return { kind: "exists", target, changes, isRepeated: seen !== null, update };
+    const update = () =>
+      apply(shell, target, manifest, object, managers.length > 0).catch(problemOf);
+    return { kind: "exists", target, changes, managers, isRepeated: seen !== null, update };
+  }
+}
+
+/** The result of an apply, which is forced if it conflicts with `managers`. */
+async function preview({ session }: Creator, seen: Seen, manifest: KubeObject) {
+  const dryRun = (isForced: boolean) =>
+    write(session, seen, { kind: "apply", manifest, isForced }, { isDryRun: true });
+  try {
+    return { ...await dryRun(false), managers: [] };
+  } catch (error) {
+    const managers = (error instanceof RequestProblem ? error.causes : [])
+      .flatMap(({ message = "" }) => /^conflict with "(.*?)"/.exec(message)?.[1] ?? []);
+    if (managers.length === 0) throw error;
+    return { ...await dryRun(true), managers: [...new Set(managers)] };
   }
 }
 

@@ -3,6 +3,7 @@ import type { KubeObject } from "../../../api/meta.ts";
 
 /** After a change of a workload's template. */
 export function delayOfPods({ spec }: KubeObject): string {
+  if (spec.paused) return "It is paused: its pods are replaced only after you have resumed it.";
   const { rollingUpdate, type } = spec.updateStrategy ?? {};
   if (type === "OnDelete") {
     return "Its update strategy is OnDelete: a pod is replaced only after you have deleted it.";

@@ -128,7 +128,7 @@ function App() {
   const signOut = () => {
     const losses = lossesOfLeaving();
     if (losses.length > 0 && !confirm(`Sign out? ${losses.join(" ")}`)) return;
-    void session.signOut().then(setProblem);
+    void session.signOut(setProblem).then(setProblem);
   };
   const discoverAgain = () =>
     discover(session).then(

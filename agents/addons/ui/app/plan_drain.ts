@@ -126,7 +126,7 @@ function fateOf(
       ? "Will not return: it has no controller."
       : daemonSet !== null
       ? `Will not return: DaemonSet ${owner.name} no longer exists.`
-      : `Is evicted; belongs to ${owner.kind} ${owner.name}.`,
+      : `Will be evicted; belongs to ${owner.kind} ${owner.name}.`,
   ];
   const volumes = (pod.spec?.volumes ?? []).filter(({ emptyDir }) => emptyDir);
   if (volumes.length > 0) {

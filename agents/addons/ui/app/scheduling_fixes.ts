@@ -1,6 +1,7 @@
 /** Actions that remove a constraint of a pending pod from the pod or from its workload. */
 import { isStateTaint } from "../../../api/placement.ts";
 import type { Action } from "./actions.ts";
+import { delayOfPods } from "./delays.ts";
 import { write } from "./data/write.ts";
 
 interface PodSpec {
@@ -19,8 +20,8 @@ export interface Fix {
 /** The consequences of a change, for each kind that allows it. */
 const EFFECTS: Readonly<Record<string, string>> = {
   Pod: "",
-  Deployment: " All its pods are replaced.",
-  StatefulSet: " All its pods are replaced, after you have deleted the pending one.",
+  Deployment: "All its pods are replaced.",
+  StatefulSet: "All its pods are replaced, after you have deleted the pending one.",
 };
 
 /**
@@ -36,7 +37,7 @@ export function fixOf(demand: string, kind: string): Fix | null {
     const added = { key, operator: "Equal", value, effect };
     return {
       label: "Add toleration",
-      question: `Let {} tolerate the taint ${taint}?${EFFECTS[kind]}`,
+      question: `Let {} tolerate the taint ${taint}?`,
       patchOf: ({ tolerations = [] }) => ({ tolerations: [...tolerations, added] }),
     };
   }
@@ -45,7 +46,7 @@ export function fixOf(demand: string, kind: string): Fix | null {
   if (label === undefined || kind === "Pod") return null;
   return {
     label: "Remove selector",
-    question: `Remove the ${demand} from {}?${EFFECTS[kind]}`,
+    question: `Remove the ${demand} from {}?`,
     patchOf({ nodeSelector }) {
       if (nodeSelector?.[label] !== wanted) throw new Error(`Its template has no ${demand} now`);
       return { nodeSelector: { [label]: null } };
@@ -57,6 +58,7 @@ export function fixOf(demand: string, kind: string): Fix | null {
 export function actionOf({ label, patchOf, question }: Fix, onDone: () => void): Action {
   return {
     ...{ label, key: "", verb: "patch", applies: () => true, confirm: question },
+    note: (object) => delayOfPods(object) || EFFECTS[object.kind!],
     async run(session, subject) {
       const { kind, spec } = subject.object;
       const change = kind === "Pod"

@@ -197,8 +197,10 @@ function ActionQuestion(props: QuestionProps) {
 function ShortQuestion(props: QuestionProps) {
   const { action, names, subjects } = props;
   const [value, setValue] = useState("");
+  // The browser itself asks for a missing value.
+  const problem = value && action.check?.(value);
   return (
-    <Question {...props} value={subjects.length > 0 ? value : null}>
+    <Question {...props} value={subjects.length > 0 && !problem ? value : null}>
       {action.question === undefined ? <p>{action.confirm!.replace("{}", () => names)}</p> : (
         <label>
           {action.question} of {names}
@@ -210,6 +212,7 @@ function ShortQuestion(props: QuestionProps) {
           />
         </label>
       )}
+      {problem && <p class="problem" role="alert">{problem}</p>}
       {subjects.slice(0, MAX_NAMED).map((subject) => {
         const note = action.note?.(subject.object);
         return (

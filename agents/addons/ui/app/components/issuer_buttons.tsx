@@ -3,22 +3,27 @@ import { useEffect, useState } from "preact/hooks";
 import { type Issuer, signInAt } from "../data/issuer_sign_in.ts";
 import { describeProblem } from "../data/live_list.ts";
 import type { Session } from "../data/session.ts";
+import { retryMillis } from "../data/while_visible.ts";
 
-export interface IssuerButtonsProps {
-  readonly session: Session;
-  readonly onProblem: (text: string) => void;
-}
-
-export function IssuerButtons({ session, onProblem }: IssuerButtonsProps) {
+export function IssuerButtons({ session }: { readonly session: Session }) {
   const [issuers, setIssuers] = useState<readonly Issuer[]>([]);
+  const [problem, setProblem] = useState<string | null>(null);
   useEffect(() => {
-    session.json("/ui/sign-in").then(
-      ({ issuers }) => setIssuers(issuers),
-      (error) => onProblem(describeProblem(error)),
-    );
+    let isCurrent = true;
+    const read = (failures: number) =>
+      session.json("/ui/sign-in").then(({ issuers }) => {
+        setIssuers(issuers);
+        setProblem(null);
+      }, (error) => {
+        setProblem(describeProblem(error));
+        setTimeout(() => isCurrent && read(failures + 1), retryMillis(failures));
+      });
+    void read(0);
+    return () => void (isCurrent = false);
   }, []);
   return (
     <>
+      {problem && <p class="problem" role="alert">{problem}</p>}
       {issuers.map((one) =>
         "url" in one
           ? (

@@ -115,6 +115,7 @@ function useEditor({ object, onRead, yaml, ...place }: EditorProps) {
     }
   };
   const discard = () => {
+    if (!confirm("Discard the changes? Your unsaved text is lost.")) return;
     draft.set(undefined);
     setAnswer(null);
   };

@@ -23,7 +23,7 @@ export function TimeControl({ route }: { readonly route: Route }) {
   const probes = [LEASES, listPath(PODS, namespace)];
   const [range, setRange] = useState<Range | null>(recording ?? null);
   useEffect(() => {
-    if (at !== "" && range === null) retained(session, probes).then(setRange, () => {});
+    if (at !== "" && range === null) readRange().catch(() => {});
   }, [at]);
   const show = (revision: string, millis = 0) => {
     const { at: _at, time: _time, ...query } = route.query;
@@ -32,11 +32,14 @@ export function TimeControl({ route }: { readonly route: Route }) {
       linkTo(route.page, route.parts, revision === "" ? query : { ...query, ...place }),
     );
   };
+  const readRange = async () => {
+    const found = recording ?? await retained(session, probes);
+    setRange(found);
+    return found;
+  };
   const open = async () => {
     try {
-      const found = await retained(session, probes);
-      setRange(found);
-      show(String(found.newest));
+      show(String((await readRange()).newest));
     } catch (error) {
       announce(describeProblem(error));
     }
@@ -46,9 +49,7 @@ export function TimeControl({ route }: { readonly route: Route }) {
     if (!range?.probe || await isRetained(session, range.probe, Number(revision))) {
       return show(revision, millis);
     }
-    const found = await retained(session, probes);
-    setRange(found);
-    show(String(found.oldest));
+    show(String((await readRange()).oldest));
     announce(`The store has discarded revision ${revision}; this is the oldest one now.`);
   };
   const go = (revision: string, millis?: number) =>
@@ -68,7 +69,7 @@ export function TimeControl({ route }: { readonly route: Route }) {
         onChange={({ currentTarget }) => go(currentTarget.value)}
       />
       {range?.probe && <Marks {...{ go, range }} />}
-      {range && atMillis !== null && <TimeChoice {...{ go, range }} millis={atMillis} />}
+      {range && atMillis !== null && <TimeChoice {...{ go, readRange }} millis={atMillis} />}
       <output>
         {recording && `${recording.file}, `}revision {at}
         {atMillis !== null && ", "}
@@ -99,13 +100,20 @@ interface ChoiceProps {
   readonly range: Range;
 }
 
+interface TimeProps extends Pick<ChoiceProps, "go"> {
+  readonly millis: number;
+  /** The history grows while it is open. */
+  readonly readRange: () => Promise<Range>;
+}
+
 /** Revisions are not evenly spread over a day, so the slider alone does not find a time. */
-function TimeChoice({ go, millis, range }: ChoiceProps & { readonly millis: number }) {
+function TimeChoice({ go, millis, readRange }: TimeProps) {
   const { announce, session } = useShell();
   const local = new Date(millis - new Date(millis).getTimezoneOffset() * 60_000);
   const shown = local.toISOString().slice(0, "2026-01-01T00:00".length);
   const choose = async (form: HTMLFormElement) => {
     const wanted = Date.parse(String(new FormData(form).get("time")));
+    const range = await readRange();
     const revision = await revisionAt(session, range, wanted);
     if (revision === range.oldest) announce("This is the oldest revision of the history.");
     go(`${revision}`);

@@ -3,6 +3,7 @@
  * certificate. The token is sent only to that server, and is discarded when the browser closes.
  */
 import { withoutIndent } from "./media_types.ts";
+import { retryMillis } from "./while_visible.ts";
 
 const TOKEN_KEY = "balsa-token";
 /** The tokens of sessions, which the server can end; other tokens are not the UI's. */
@@ -10,6 +11,8 @@ const SESSION_PREFIX = "balsa-session-";
 const CHANNEL = "balsa-session";
 /** How long a new tab waits for the token of another tab. */
 const HANDOVER_MILLIS = 150;
+const NOT_ENDED = "Your session is not yet ended on the server. Keep this page open: " +
+  "it tries again until the server responds.";
 
 /** The server's error response, with its own message. */
 export class RequestProblem extends Error {
@@ -71,9 +74,10 @@ export class Session {
 
   /**
    * Signs out all tabs with this token, and ends the session on the server.
+   * @param onDelay is called if the server is unavailable; the attempts continue
    * @returns why the credentials are still valid; null if they are not
    */
-  async signOut(): Promise<string | null> {
+  async signOut(onDelay: (reason: string) => void): Promise<string | null> {
     const token = this.#token;
     // First, so that other tabs don't report the end of their watches as an expiry.
     if (token !== null) this.#tabs.postMessage({ left: token });
@@ -84,16 +88,18 @@ export class Session {
       "This browser no longer has your token. The token stays valid until it expires.";
     // Also another token can have begun sessions of forks.
     const headers = { authorization: `Bearer ${token}` };
-    try {
-      // With `keepalive`, the request is completed although the user closes the tab.
-      const options = { method: "DELETE", headers, keepalive: true, redirect: "error" } as const;
-      const response = await fetch("/ui/sign-in", options);
-      if (response.ok || response.status === 401) return isSession ? null : staysValid;
-      throw await problemOf(response);
-    } catch (error) {
-      if (!isSession) return staysValid;
-      return "This browser no longer has your token, but the token can stay valid for up to 12 " +
-        `hours: ${(error as Error).message}`;
+    // With `keepalive`, the request is completed although the user closes the tab.
+    const options = { method: "DELETE", headers, keepalive: true, redirect: "error" } as const;
+    for (let failures = 0;; failures++) {
+      const response = await fetch("/ui/sign-in", options).catch(() => null);
+      if (response?.ok || response?.status === 401) return isSession ? null : staysValid;
+      if (response !== null && response.status < 500 && response.status !== 429) {
+        if (!isSession) return staysValid;
+        return "This browser no longer has your token, but the token can stay valid for up to 12 " +
+          `hours: ${(await problemOf(response)).message}`;
+      }
+      if (failures === 0) onDelay(isSession ? NOT_ENDED : staysValid);
+      await new Promise((resolve) => setTimeout(resolve, retryMillis(failures)));
     }
   }
 

@@ -30,7 +30,8 @@ export type Change =
   | { readonly kind: "patch"; readonly patch: Json; readonly subresource?: string }
   /** `edited` is the seen object with the user's changes. */
   | { readonly kind: "edit"; readonly edited: KubeObject }
-  | { readonly kind: "apply"; readonly manifest: KubeObject }
+  /** `isForced` takes over the fields of other managers. */
+  | { readonly kind: "apply"; readonly manifest: KubeObject; readonly isForced?: boolean }
   | { readonly kind: "delete" | "evict" }
   /** Gives a created object the field ownership of `applied`, the result of an apply's dry run. */
   | { readonly kind: "adopt"; readonly applied: KubeObject }
@@ -66,7 +67,8 @@ export async function write(
     if (outdated !== null) throw outdated;
     const { path, ...options } = requestOf(seen, before, change, isDryRun);
     try {
-      const url = `${path}?${PARAMETERS}${isDryRun ? "&dryRun=All" : ""}`;
+      const force = change.kind === "apply" && change.isForced ? "force=true&" : "";
+      const url = `${path}?${force}${PARAMETERS}${isDryRun ? "&dryRun=All" : ""}`;
       return { before, after: await exactJson(session, url, options) };
     } catch (error) {
       if (error instanceof TypeError && !isDryRun) {

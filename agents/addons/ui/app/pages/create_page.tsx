@@ -114,11 +114,19 @@ function ResultView({ isBusy, isStale, name, onUpdate, outcome }: ResultProps) {
   if (outcome.kind === "problem") return <span class="problem">{name}: {outcome.message}</span>;
   const { resource, ...place } = outcome.target;
   const link = linkTo("object", [idOf(resource), place.namespace, place.name]);
-  if (outcome.kind !== "exists") return <a href={link}>{name} {outcome.kind}</a>;
+  const where = place.namespace && ` in the namespace ${place.namespace}`;
+  if (outcome.kind !== "exists") {
+    return (
+      <>
+        <a href={link}>{name} {outcome.kind}</a>
+        {where}
+      </>
+    );
+  }
   return (
     <>
       <p class="waiting" role="alert">
-        <a href={link}>{name}</a> already exists, and was not changed.
+        <a href={link}>{name}</a> already exists{where}, and was not changed.
         {outcome.isRepeated && " Others have changed it since the last preview."}
         {isStale && " Apply the new text to see its changes."}
       </p>
@@ -130,6 +138,9 @@ function ResultView({ isBusy, isStale, name, onUpdate, outcome }: ResultProps) {
             rows={outcome.changes}
             isMasked={idOf(resource) === "secrets"}
           />
+          {outcome.managers.length > 0 && (
+            <p>The update overwrites fields that were set by {outcome.managers.join(", ")}.</p>
+          )}
           <button type="button" disabled={isBusy} onClick={() => onUpdate(outcome.update)}>
             Update {name}
           </button>

@@ -26,7 +26,7 @@ export function SignInPage({ session, reason, onSignedIn }: SignInProps) {
     <main class="sign-in">
       <h1>Balsa</h1>
       {problem && <p class="problem" role="alert">{problem}</p>}
-      <IssuerButtons session={session} onProblem={setProblem} />
+      <IssuerButtons session={session} />
       <form
         onSubmit={(event) => {
           event.preventDefault();
