@@ -14,7 +14,8 @@ async function replay(trace: readonly Pod[]) {
   const [nodes, pods] = ["nodes.csv", "pods.csv"].map((name) => join(directory, name));
   await Deno.writeTextFile(nodes, "sn,cpu_milli,memory_mib,gpu,model\na,8000,8192,2,T4\n");
   const rows = trace.map(([gpus, arrival, days], at) =>
-    `p${at},1000,1024,${gpus},1000,${arrival * DAY},${(arrival + days) * DAY}\n`
+    `p${at},1000,1024,${gpus},1000,${arrival * DAY},` +
+    `${days === Infinity ? "" : (arrival + days) * DAY}\n`
   );
   const head = "name,cpu_milli,memory_mib,num_gpu,gpu_milli,creation_time,deletion_time\n";
   await Deno.writeTextFile(pods, head + rows.join(""));
@@ -62,7 +63,7 @@ systemTest("virtual time replays more than a year, to the second", ["kube-schedu
 systemTest("a batch has an allocation, and a pod without room is named", [
   "kube-scheduler",
 ], async () => {
-  for (const { metrics, notes } of await replay([[1, 0, 10, 0], [4, 0, 1, null]])) {
+  for (const { metrics, notes } of await replay([[1, 0, 10, 0], [4, 0, Infinity, null]])) {
     assert.equal(Math.round(metrics.gpu_allocated_percent), 50);
     assert.match(notes.join("\n"), /1 waiting pods had room on no node\n.* s of virtual time$/);
   }
