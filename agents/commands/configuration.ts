@@ -6,7 +6,7 @@
  */
 import { isIP } from "node:net";
 import { dirname, resolve } from "node:path";
-import { CORES_VARIABLE, WORKERS_VARIABLE } from "../../store/base/threads/cores.ts";
+import { CORES_VARIABLE } from "../../store/base/threads/cores.ts";
 import {
   closest,
   type Flag,
@@ -23,12 +23,7 @@ export const CONFIG_FLAGS = {
 } as const;
 
 /** Variables with the prefix BALSA_ that are not flags. */
-const OTHER_VARIABLES = [
-  "BALSA_CONFIG",
-  "BALSA_SNAPSHOT_PASSPHRASE",
-  CORES_VARIABLE,
-  WORKERS_VARIABLE,
-];
+const OTHER_VARIABLES = ["BALSA_CONFIG", "BALSA_SNAPSHOT_PASSPHRASE", CORES_VARIABLE];
 
 const ENCRYPTION = "encryption-provider-config";
 

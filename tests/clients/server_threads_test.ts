@@ -11,7 +11,7 @@ systemTest(
   ["kubectl-1.36"],
   async () => {
     const dataDir = await makeDataDir();
-    const way = { ...BALSA, env: { BALSA_CORES: "8", BALSA_WORKERS: "2" } };
+    const way = { ...BALSA, env: { BALSA_CORES: "8" } };
     const options = { dataDir, port: freePort(), flags: HOLLOW, way };
     let cluster = await startCluster(options);
     const kubectl = new Kubectl("kubectl-1.36", cluster);
@@ -28,8 +28,6 @@ systemTest(
         }
       }));
       await until(() => acknowledged.length > 1000, 500);
-      await cluster.shows(/BALSA_WORKERS has no effect/);
-      assert.match(await kubectl.ok("get --raw /metrics"), /^balsa_apiserver_write_threads 0$/m);
       assert.match(await kubectl.ok("auth whoami"), /kubernetes-admin/);
       Deno.kill(pid, "SIGKILL");
       isOver = true;

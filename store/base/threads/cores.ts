@@ -3,9 +3,6 @@
 /** Overrides the number of cores, like GOMAXPROCS of etcd and kube-apiserver. */
 export const CORES_VARIABLE = "BALSA_CORES";
 
-/** Has no effect: the API server performs all writes on its main thread. */
-export const WORKERS_VARIABLE = "BALSA_WORKERS";
-
 export interface ThreadLimits {
   /** True if another thread syncs the store's log under load, also on a fast disk. */
   readonly syncsInBackground: boolean;
@@ -33,7 +30,7 @@ export function parseCores(text: string): number {
   );
 }
 
-export function readVariable(variable: string): string | undefined {
+function readVariable(variable: string): string | undefined {
   const { state } = Deno.permissions.querySync({ name: "env", variable });
   return state === "granted" ? Deno.env.get(variable) : undefined;
 }
