@@ -24,6 +24,8 @@ const job: Job = await new Response(Deno.stdin.readable).json();
 const counter = job.measure === "steps" ? new StepCounter() : null;
 if (job.preload !== undefined) await import(job.preload);
 const meter = new TurnMeter(() => console.log());
+// It has started, also if the first case aborts within a second.
+console.log();
 let world: World | null = null;
 addEventListener("unhandledrejection", (event) => {
   event.preventDefault();
