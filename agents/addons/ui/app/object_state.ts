@@ -12,10 +12,11 @@ const OF_SERVER: readonly Path[] = [
   ...["uid", "resourceVersion", "generation", "creationTimestamp", "managedFields"],
 ].map((name) => ["metadata", name]);
 
-/** The status, and its equivalents in a Deployment and a Lease. */
+/** The status, and its equivalents in a Deployment, a Node and a Lease. */
 const OF_CONTROLLERS: readonly Path[] = [
   ["status"],
   ["metadata", "annotations", REVISION],
+  ["metadata", "annotations", "node.alpha.kubernetes.io/ttl"],
   ["spec", "renewTime"],
 ];
 
