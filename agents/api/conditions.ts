@@ -49,6 +49,17 @@ export function datedCondition<T extends AnyCondition>(
   return { ...next, lastTransitionTime: keptTime ?? formatTime(nowMillis) };
 }
 
+/** True if the condition `Ready` of a pod or a node is true. */
+export function isReady(object: KubeObject | undefined): boolean {
+  return isConditionTrue(object?.status?.conditions, "Ready");
+}
+
+/** True if the scheduler has evicted a pod for one with a higher priority. */
+export function isPreempted({ status }: KubeObject): boolean {
+  const target = findCondition(status?.conditions, "DisruptionTarget");
+  return target?.status === "True" && target.reason === "PreemptionByScheduler";
+}
+
 /** True if a pod never runs again, so that it uses no resources of its node. */
 export function isTerminal(pod: KubeObject): boolean {
   return isTerminalPhase(pod.status?.phase);

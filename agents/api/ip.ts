@@ -145,6 +145,12 @@ export function formatAddress({ family, bits }: Address): string {
   return `${head}::${groups.slice(best.start + best.length).join(":")}`;
 }
 
+/** An IPv6 address has many spellings. @returns its canonical one; other text is unchanged */
+export function canonicalAddress(text: string): string {
+  const address = parseAddress(text);
+  return address === null ? text : formatAddress(address);
+}
+
 /** The address with all bits beyond the prefix cleared. */
 export function firstOf(block: Block): Address {
   const free = BigInt(WIDTH[block.family] - block.prefixLength);

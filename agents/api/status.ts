@@ -83,6 +83,12 @@ export class ApiError extends Error {
   }
 }
 
+/** For a `catch`: returns null for a 404, and rethrows every other error. */
+export function nullIfNotFound(error: unknown): null {
+  if (error instanceof ApiError && error.code === 404) return null;
+  throw error;
+}
+
 /** The resource of a Status; `group` is "" for core. */
 export interface GroupResource {
   readonly group: string;

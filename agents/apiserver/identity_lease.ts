@@ -6,7 +6,7 @@
 import type { CallTarget } from "../api/call.ts";
 import type { KubeObject } from "../api/meta.ts";
 import { leases } from "../api/resources.ts";
-import { ApiError } from "../api/status.ts";
+import { nullIfNotFound } from "../api/status.ts";
 import { formatMicroTime } from "../api/time.ts";
 import { waitAtStart } from "../client/write_at_start.ts";
 import { atNextTick } from "../machine/shared_tick.ts";
@@ -118,9 +118,7 @@ async function removeOld(deps: WriteDependencies): Promise<void> {
       lease.metadata.labels?.[IDENTITY] !== undefined && hasEnded(lease, nowMillis),
   });
   for (const { metadata } of ended) {
-    await deleteOwn(deps, targetOf(metadata.name!)).catch((error) => {
-      // Another server was faster.
-      if (!(error instanceof ApiError && error.reason === "NotFound")) throw error;
-    });
+    // Another server was faster.
+    await deleteOwn(deps, targetOf(metadata.name!)).catch(nullIfNotFound);
   }
 }

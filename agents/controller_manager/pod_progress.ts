@@ -1,4 +1,5 @@
 /** PURE. The progress of an owner's new pods, for the rate limit of its creates. */
+import { isReady } from "../api/conditions.ts";
 import type { KubeObject } from "../api/meta.ts";
 import type { Resource } from "../api/resource.ts";
 import { fromLabelSelector, matchesLabels } from "../api/selector.ts";
@@ -6,7 +7,7 @@ import type { Pod } from "../api/types.ts";
 import type { SelectorField } from "../client/label_indexes.ts";
 import type { Progress, View, Watch } from "../runtime/controller.ts";
 import { controllerOf, SPEC_SELECTOR } from "./ownership.ts";
-import { isActive, isReady } from "./pod_state.ts";
+import { isActive } from "./pod_state.ts";
 
 interface Options {
   readonly selectors?: SelectorField;

@@ -2,7 +2,7 @@
  * PURE. Reads a pod's status: active, terminating, ready, available.
  * Source: pkg/api/v1/pod and pkg/controller's pod filters (v1.36).
  */
-import { findCondition, isConditionTrue, isTerminal, setCondition } from "../api/conditions.ts";
+import { findCondition, isReady, isTerminal, setCondition } from "../api/conditions.ts";
 import { parseMillis } from "../api/time.ts";
 import type { Pod, StatusCondition } from "../api/types.ts";
 
@@ -29,10 +29,6 @@ export function isActive(pod: Pod): boolean {
 /** On its way out, but not out. */
 export function isTerminating(pod: Pod): boolean {
   return !isTerminal(pod) && pod.metadata.deletionTimestamp !== undefined;
-}
-
-export function isReady(pod: Pod): boolean {
-  return isConditionTrue(pod.status?.conditions, "Ready");
 }
 
 /**

@@ -1,5 +1,5 @@
 /** The kernel's connection tracking table, through the programs `conntrack` and `sysctl`. */
-import { formatAddress, parseAddress } from "../api/ip.ts";
+import { canonicalAddress } from "../api/ip.ts";
 import { mustRun, runProgram } from "../machine/program.ts";
 import type { Family } from "./data_plane.ts";
 import type { Flow } from "./plan_stale_flows.ts";
@@ -95,15 +95,11 @@ export function parseFlows(text: string, family: Family): readonly Flow[] {
     const [[, client, original, , originalPort], [, reply, replyTo, replyPort]] = tuples;
     flows.push({
       family,
-      original: { address: canonical(original), port: Number(originalPort) },
-      reply: { address: canonical(reply), port: Number(replyPort) },
-      ...client === replyTo && line.includes("[UNREPLIED]") && { waitingClient: canonical(client) },
+      original: { address: canonicalAddress(original), port: Number(originalPort) },
+      reply: { address: canonicalAddress(reply), port: Number(replyPort) },
+      ...client === replyTo && line.includes("[UNREPLIED]") &&
+        { waitingClient: canonicalAddress(client) },
     });
   }
   return flows;
-}
-
-function canonical(text: string): string {
-  const address = parseAddress(text);
-  return address === null ? text : formatAddress(address);
 }

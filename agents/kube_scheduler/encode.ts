@@ -3,7 +3,7 @@
  * absent field gets its documented value.
  * Source: core/v1 and policy/v1 (v1.36).
  */
-import { findCondition, isTerminalPhase } from "../api/conditions.ts";
+import { isPreempted, isTerminalPhase } from "../api/conditions.ts";
 import { ingressPortsOf } from "../api/ingress_ports.ts";
 import { hostPorts } from "../api/kinds/pod/host_ports.ts";
 import type { LabelSelector } from "../api/meta.ts";
@@ -197,9 +197,7 @@ function requiredFeatures({ spec }: Pod): string[] {
 
 /** @returns whether the pod is being evicted by preemption */
 export function isEvicted(pod: Pod): boolean {
-  if (pod.metadata.deletionTimestamp === undefined) return false;
-  const target = findCondition(pod.status?.conditions, "DisruptionTarget");
-  return target?.status === "True" && target.reason === "PreemptionByScheduler";
+  return pod.metadata.deletionTimestamp !== undefined && isPreempted(pod);
 }
 
 export function groupOf({ metadata, spec }: Pod): string {

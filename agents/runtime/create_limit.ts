@@ -126,7 +126,7 @@ function isOver({ sinceMillis }: Trial, nowMillis: number): boolean {
   return Math.abs(nowMillis - sinceMillis) >= TRIAL_MILLIS;
 }
 
-function writesOf(action: Action): readonly Action[] {
+export function writesOf(action: Action): readonly Action[] {
   return action.kind === "batch" ? action.writes : [action];
 }
 

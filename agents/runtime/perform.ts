@@ -5,7 +5,7 @@
 import type { DeleteOptions } from "../api/call.ts";
 import type { KubeObject } from "../api/meta.ts";
 import type { Resource } from "../api/resource.ts";
-import { ApiError, internalError } from "../api/status.ts";
+import { ApiError, internalError, nullIfNotFound } from "../api/status.ts";
 import type { Client } from "../client/client.ts";
 import { messageOf } from "../machine/log.ts";
 import type { EventRecorder } from "./events.ts";
@@ -263,14 +263,9 @@ function isMoot(action: Write, error: ApiError): boolean {
 }
 
 async function holds(guard: Guard, client: Client): Promise<boolean> {
-  let found: KubeObject | undefined;
-  try {
-    found = await client.get(guard.resource, guard.place);
-  } catch (error) {
-    if (!(error instanceof ApiError) || error.code !== 404) throw error;
-  }
-  if (guard.kind === "noneNamed") return found === undefined;
-  const same = found !== undefined && found.metadata.uid === guard.uid;
+  const found = await client.get(guard.resource, guard.place).catch(nullIfNotFound);
+  if (guard.kind === "noneNamed") return found === null;
+  const same = found !== null && found.metadata.uid === guard.uid;
   return guard.kind === "absent" ? !same : same && found!.metadata.deletionTimestamp === undefined;
 }
 

@@ -2,8 +2,8 @@
  * Sets the cloud's facts on each Node, and deletes the Node when its machine no longer exists.
  * Source: k8s.io/cloud-provider/controllers/{node,nodelifecycle} (v1.36).
  */
+import { isReady } from "../../api/conditions.ts";
 import { PROVIDED_ADDRESS, UNINITIALIZED } from "../../api/cloud_node.ts";
-import { isConditionTrue } from "../../api/conditions.ts";
 import { equalJson } from "../../api/json_values.ts";
 import { nodes } from "../../api/resources.ts";
 import { formatTime } from "../../api/time.ts";
@@ -35,10 +35,6 @@ export function cloudNodeController(instances: Instances): Controller {
 
 function wordsOf(node: Node): unknown[] {
   return [node.spec?.taints ?? [], isReady(node)];
-}
-
-function isReady({ status }: Node): boolean {
-  return isConditionTrue(status?.conditions, "Ready");
 }
 
 /** @param key the node's name. */

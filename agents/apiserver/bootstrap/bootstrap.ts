@@ -15,7 +15,7 @@ import {
   serviceCidrs,
   services,
 } from "../../api/resources.ts";
-import { ApiError } from "../../api/status.ts";
+import { ApiError, nullIfNotFound } from "../../api/status.ts";
 import { LINK_ADDRESSES_ANNOTATION } from "../../api/trusted_sources.ts";
 import { APISERVER } from "../auth/authorize.ts";
 import { FRONT_PROXY_CLIENT, type Pki } from "../../pki/ca.ts";
@@ -83,10 +83,8 @@ async function remove(
 ): Promise<void> {
   if (cachedObject(deps.watchCache, resource, metadata) === undefined) return;
   const target = { resource, subresource: "", ...metadata, user: APISERVER };
-  await deleteOwn(deps, target).catch((error) => {
-    // Another server of the same store was faster.
-    if (!(error instanceof ApiError) || error.reason !== "NotFound") throw error;
-  });
+  // Another server of the same store was faster.
+  await deleteOwn(deps, target).catch(nullIfNotFound);
 }
 
 /** PEM of the CA of clients, and of the CA behind this server's front proxy certificate. */

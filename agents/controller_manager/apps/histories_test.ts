@@ -5,6 +5,7 @@
  */
 import assert from "node:assert/strict";
 import fc from "fast-check";
+import { isReady } from "../../api/conditions.ts";
 import { resolveShare } from "../../api/intstr.ts";
 import type { KubeObject } from "../../api/meta.ts";
 import type { Resource } from "../../api/resource.ts";
@@ -12,7 +13,6 @@ import { daemonSets, nodes, pods, statefulSets } from "../../api/resources.ts";
 import type { DaemonSet, Pod, StatefulSet } from "../../api/types.ts";
 import type { Controller, Write } from "../../runtime/controller.ts";
 import { ObjectWorld } from "../../../tests/fakes/object_world.ts";
-import { isReady } from "../pod_state.ts";
 import { daemonSetController } from "./daemon_set/plan_daemon_set.ts";
 import { targetNode } from "./daemon_set/placement.ts";
 import { statefulSetController } from "./stateful_set/plan_stateful_set.ts";

@@ -3,7 +3,7 @@
  * on it, so it is zero if it can't be computed.
  * Source: pkg/controller/disruption (v1.36).
  */
-import { setCondition } from "../../api/conditions.ts";
+import { isReady, setCondition } from "../../api/conditions.ts";
 import { resolveShare } from "../../api/intstr.ts";
 import { semanticEqual } from "../../api/json_values.ts";
 import { disruptionBudgets, pods } from "../../api/resources.ts";
@@ -14,7 +14,6 @@ import { objectKey, parseObjectKey } from "../../client/lister.ts";
 import type { Action, PlanInput, View, Watch } from "../../runtime/controller.ts";
 import { statusWrite } from "../../runtime/status_write.ts";
 import { BY_CONTROLLER, controllerIndex, controllerOf } from "../ownership.ts";
-import { isReady } from "../pod_state.ts";
 import { type KindsController, scaledVersionOf, type ServedKinds } from "../kinds/served_kinds.ts";
 import { readScales, type Scale, type ScaleRead, withScale, WORKLOADS } from "./budget_scale.ts";
 import { budgetsOf, budgetsOfController, podsOf } from "./budget_selection.ts";

@@ -2,9 +2,10 @@
  * PURE. The order in which a ReplicaSet deletes surplus pods.
  * Source: pkg/controller ActivePodsWithRanks (v1.36).
  */
+import { isReady } from "../../api/conditions.ts";
 import { parseMillis } from "../../api/time.ts";
 import type { ContainerStatus, Pod } from "../../api/types.ts";
-import { isActive, isReady, readySinceMillis } from "../pod_state.ts";
+import { isActive, readySinceMillis } from "../pod_state.ts";
 
 const DELETION_COST = "controller.kubernetes.io/pod-deletion-cost";
 const PHASE_ORDER: Readonly<Record<string, number>> = { Pending: 0, Unknown: 1, Running: 2 };

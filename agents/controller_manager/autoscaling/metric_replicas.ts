@@ -3,6 +3,7 @@
  * the result requires.
  * Source: pkg/controller/podautoscaler/horizontal.go, replica_calculator.go (v1.36): wording.
  */
+import { isReady } from "../../api/conditions.ts";
 import type { LabelSelector } from "../../api/meta.ts";
 import { formatQuantity, milliOf } from "../../api/quantity.ts";
 import { formatLabelSelector, fromLabelSelector } from "../../api/selector.ts";
@@ -15,7 +16,6 @@ import type {
   Pod,
 } from "../../api/types.ts";
 import type { KubeObject } from "../../api/meta.ts";
-import { isReady } from "../pod_state.ts";
 import {
   averageGoal,
   customFigures,

@@ -4,9 +4,10 @@
  * count only when it is observed without one. Each step can be repeated.
  * Source: pkg/controller/job/job_controller.go (v1.36).
  */
+import { isReady } from "../../api/conditions.ts";
 import type { Job, JobStatus, Pod } from "../../api/types.ts";
 import type { Classification, PodCensus } from "../pod_census.ts";
-import { isActive, isReady, isTerminating } from "../pod_state.ts";
+import { isActive, isTerminating } from "../pod_state.ts";
 import {
   countIndexes,
   hasIndex,

@@ -3,7 +3,7 @@
  * cluster. Its endpoints are the nodes' DNS servers. The Service is not changed if a user created
  * it, or once it has a selector, as after `kubectl apply` of CoreDNS.
  */
-import { isConditionTrue } from "../../api/conditions.ts";
+import { isReady } from "../../api/conditions.ts";
 import { DNS_SERVER_ANNOTATION } from "../../api/dns_server.ts";
 import { contains, firstOf, formatAddress, parseAddress, parseBlock } from "../../api/ip.ts";
 import { validateEndpointAddress } from "../../api/kinds/core/endpoint_address.ts";
@@ -57,10 +57,6 @@ export const dnsServiceController: Controller = {
 
 function factsOf(node: Node): string {
   return JSON.stringify([node.metadata.annotations?.[DNS_SERVER_ANNOTATION], isReady(node)]);
-}
-
-function isReady({ status }: Node): boolean {
-  return isConditionTrue(status?.conditions, "Ready");
 }
 
 /** @param key always that of the Service. */

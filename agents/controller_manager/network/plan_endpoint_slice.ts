@@ -2,7 +2,7 @@
  * Reconciles the EndpointSlices of each Service with a selector.
  * Source: pkg/controller/endpointslice, k8s.io/endpointslice (v1.36).
  */
-import { findCondition } from "../../api/conditions.ts";
+import { findCondition, isReady } from "../../api/conditions.ts";
 import { deepFreeze, semanticEqual } from "../../api/json_values.ts";
 import { nodes, pods, services } from "../../api/resources.ts";
 import { objectKey, parseObjectKey } from "../../client/lister.ts";
@@ -10,7 +10,6 @@ import type { KubeObject } from "../../api/meta.ts";
 import type { Action, Controller, PlanInput, View } from "../../runtime/controller.ts";
 import type { Node, Pod, Service } from "../../api/types.ts";
 import { controllerReference } from "../ownership.ts";
-import { isReady } from "../pod_state.ts";
 import {
   addressesOf,
   BACKENDS,

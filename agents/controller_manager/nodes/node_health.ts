@@ -6,7 +6,7 @@
 import { findCondition, setCondition } from "../../api/conditions.ts";
 import type { KubeObject } from "../../api/meta.ts";
 import { leases } from "../../api/resources.ts";
-import { ApiError } from "../../api/status.ts";
+import { nullIfNotFound } from "../../api/status.ts";
 import { parseMillis } from "../../api/time.ts";
 import type { Client } from "../../client/client.ts";
 import type { PlanInput, View } from "../../runtime/controller.ts";
@@ -121,13 +121,9 @@ function leaseOf(name: string, view: View): LeaseSpec | undefined {
  * Errors: rejects with ApiError.
  */
 export async function readRenewal(name: string, client: Client): Promise<string> {
-  try {
-    const lease = await client.get<KubeObject>(leases, { namespace: LEASE_NAMESPACE, name });
-    return lease.spec?.renewTime ?? "";
-  } catch (error) {
-    if (error instanceof ApiError && error.code === 404) return "";
-    throw error;
-  }
+  const place = { namespace: LEASE_NAMESPACE, name };
+  const lease = await client.get<KubeObject>(leases, place).catch(nullIfNotFound);
+  return lease?.spec?.renewTime ?? "";
 }
 
 /** @returns undefined when all of them are Unknown already. */

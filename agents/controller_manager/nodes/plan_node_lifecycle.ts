@@ -4,14 +4,14 @@
  * Source: pkg/controller/nodelifecycle (v1.36), which looks every 5 s. A node that is well is
  * looked at half as often, and at the very moment when its grace would end.
  */
-import { findCondition, isConditionTrue } from "../../api/conditions.ts";
+import { findCondition, isConditionTrue, isReady } from "../../api/conditions.ts";
 import { leases, nodes, pods } from "../../api/resources.ts";
 import { formatTime, parseMillis } from "../../api/time.ts";
 import type { KubeObject } from "../../api/meta.ts";
 import type { Action, Call, Controller, PlanInput, Watch } from "../../runtime/controller.ts";
 import { statusWrite } from "../../runtime/status_write.ts";
 import type { Node, Pod, StatusCondition, Taint } from "../../api/types.ts";
-import { isReady, withPodCondition } from "../pod_state.ts";
+import { withPodCondition } from "../pod_state.ts";
 import { DEFAULT_DISRUPTION, Disruption, type DisruptionConfig, zoneOf } from "./disruption.ts";
 import { type HealthConfig, NodeHealth, readRenewal, unknownConditions } from "./node_health.ts";
 import { isSameTaint, NOT_READY, UNREACHABLE } from "./taints.ts";
@@ -125,12 +125,11 @@ export function nodeLifecycleController(
  * node can change its result only if a node is not ready.
  */
 function zonesWatch(): Watch {
-  const isReadyNode = ({ status }: KubeObject) => isConditionTrue(status?.conditions, "Ready");
   let isStarted = false;
   return {
     resource: nodes,
     keysOf(node, view) {
-      const isSame = isStarted && isReadyNode(node) &&
+      const isSame = isStarted && isReady(node) &&
         view.byIndex(nodes, NOT_READY_NODES).length === 0;
       isStarted = true;
       return isSame ? [] : [ALL_NODES];
@@ -138,7 +137,7 @@ function zonesWatch(): Watch {
     ignoreUpdate: () => true,
     settleMillis: NEW_NODES_MILLIS,
     indexes: {
-      [NOT_READY_NODES.index]: (node) => isReadyNode(node) ? [] : [NOT_READY_NODES.value],
+      [NOT_READY_NODES.index]: (node) => isReady(node) ? [] : [NOT_READY_NODES.value],
     },
   };
 }
@@ -149,8 +148,7 @@ function checkAll(input: PlanInput, { health, disruption }: Monitor): void {
     .filter(({ metadata }) => metadata.labels?.[EXCLUDED] === undefined)
     .map((node) => ({
       zone: zoneOf(node),
-      isReady: isConditionTrue(node.status?.conditions, "Ready") &&
-        !health.isSilent(node, input),
+      isReady: isReady(node) && !health.isSilent(node, input),
     }));
   // The nodes' heartbeats can be missing because the control plane was unavailable.
   if (disruption.observe(counted, input.nowMillis)) health.restart(input.nowMillis);

@@ -5,18 +5,15 @@
 import { LOCAL_PATH } from "../../api/kinds/storage/local_path.ts";
 import { isDefaultClass } from "../../api/kinds/storage/storage_class.ts";
 import { storageClasses } from "../../api/resources.ts";
-import { ApiError } from "../../api/status.ts";
+import { nullIfNotFound } from "../../api/status.ts";
 import type { Client } from "../../client/client.ts";
 
 const NAME = "local-path";
 
 /** Errors: rejects with ApiError. */
 export async function provideLocalPath(client: Client): Promise<void> {
-  const classes = await client.list(storageClasses).catch((error) => {
-    // --runtime-config may have switched them off.
-    if (error instanceof ApiError && error.code === 404) return null;
-    throw error;
-  });
+  // --runtime-config may have switched them off.
+  const classes = await client.list(storageClasses).catch(nullIfNotFound);
   if (classes === null) return;
   const { items } = classes;
   if (items.some(({ metadata }) => metadata.name === NAME)) return;

@@ -3,7 +3,7 @@
  * Lease kube-system/kube-scheduler: the one object that a scheduler can always write.
  */
 import { leases } from "../../api/resources.ts";
-import { ApiError } from "../../api/status.ts";
+import { ApiError, nullIfNotFound } from "../../api/status.ts";
 import type { KubeObject } from "../../api/meta.ts";
 import type { Client } from "../../client/client.ts";
 import type { SchedulerDocument } from "./effective.ts";
@@ -31,7 +31,7 @@ export async function publishConfiguration(
   };
   // The leader also renews the Lease.
   await retryOnConflict(async () => {
-    const lease = await readLease(client);
+    const lease = await client.get<KubeObject>(leases, LEASE).catch(nullIfNotFound);
     const { [POLICY]: before, ...others } = lease?.metadata.annotations ?? {};
     const annotations: Record<string, string> = { ...others, ...own };
     if (lease === null) await client.create(leases, { metadata: { ...LEASE, annotations } });
@@ -53,18 +53,9 @@ export function publishedPolicy(client: ReadingClient): Promise<string | undefin
 
 async function readAnnotation(client: ReadingClient, name: string): Promise<string | undefined> {
   try {
-    return (await readLease(client))?.metadata.annotations?.[name];
+    return (await client.get<KubeObject>(leases, LEASE)).metadata.annotations?.[name];
   } catch (error) {
     if (error instanceof ApiError) return undefined;
-    throw error;
-  }
-}
-
-async function readLease(client: ReadingClient): Promise<KubeObject | null> {
-  try {
-    return await client.get<KubeObject>(leases, LEASE);
-  } catch (error) {
-    if (error instanceof ApiError && error.reason === "NotFound") return null;
     throw error;
   }
 }

@@ -7,7 +7,7 @@
  */
 import { deviceClasses, pods, resourceClaims } from "../../api/resources.ts";
 import type { DeviceClass, ResourceClaim } from "../../api/schema/generated/resource_v1.ts";
-import { ApiError } from "../../api/status.ts";
+import { ApiError, nullIfNotFound } from "../../api/status.ts";
 import { formatTime } from "../../api/time.ts";
 import type { Client } from "../../client/client.ts";
 import type { Clock } from "../../machine/clock.ts";
@@ -126,9 +126,7 @@ export class DeviceBinder {
       const metadata = { ...claim.metadata, finalizers };
       await this.#client.update(resourceClaims, { ...claim, metadata });
       await this.#client.delete(resourceClaims, target);
-    }).catch((error) => {
-      if (!(error instanceof ApiError && error.reason === "NotFound")) throw error;
-    });
+    }).catch(nullIfNotFound);
   }
 
   #bind(pod: PodRow, binding: ClaimBinding): Promise<void> {

@@ -9,7 +9,7 @@ import {
   podCertificateRequests,
   serviceAccounts,
 } from "../../api/resources.ts";
-import { ApiError } from "../../api/status.ts";
+import { nullIfNotFound } from "../../api/status.ts";
 import type {
   ClusterTrustBundleProjection,
   Pod,
@@ -189,9 +189,7 @@ export class PodCredentials {
     const { namespace } = pod.metadata;
     const request = pending &&
       await client.get<KubeObject>(podCertificateRequests, { namespace, name: pending.name })
-        .catch((error) => {
-          if (!(error instanceof ApiError && error.reason === "NotFound")) throw error;
-        });
+        .catch(nullIfNotFound);
     if (!pending || !request) {
       projection.pending = await this.#create(pod, source);
       return;

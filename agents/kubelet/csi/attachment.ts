@@ -3,9 +3,8 @@
  * Source: VerifyControllerAttachedVolume of pkg/volume/util/operationexecutor, and
  * verifyAttachmentStatus of pkg/volume/csi (v1.36).
  */
-import type { KubeObject } from "../../api/meta.ts";
 import { nodes, volumeAttachments } from "../../api/resources.ts";
-import { ApiError } from "../../api/status.ts";
+import { nullIfNotFound } from "../../api/status.ts";
 import type { Node, VolumeAttachment } from "../../api/types.ts";
 import type { Client } from "../../client/client.ts";
 import { type Clock, sleep } from "../../machine/clock.ts";
@@ -71,13 +70,5 @@ export function findAttachment(
   { client, nodeName }: AttachmentOptions,
 ): Promise<VolumeAttachment | null> {
   const name = attachmentNameOf(csiNameOf(driver, handle), nodeName);
-  return orNull(client.get<VolumeAttachment>(volumeAttachments, { name }));
-}
-
-/** @returns null if the object does not exist */
-export function orNull<T extends KubeObject>(read: Promise<T>): Promise<T | null> {
-  return read.catch((error) => {
-    if (error instanceof ApiError && error.reason === "NotFound") return null;
-    throw error;
-  });
+  return client.get<VolumeAttachment>(volumeAttachments, { name }).catch(nullIfNotFound);
 }

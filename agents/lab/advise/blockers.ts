@@ -2,6 +2,7 @@
  * PURE. Finds the obstacles to draining a node, other than a lack of capacity elsewhere.
  * Source: kubectl drain, and the annotations of Karpenter and cluster-autoscaler.
  */
+import { isActive } from "../../controller_manager/pod_state.ts";
 import { MIRROR_ANNOTATION } from "../../api/kinds/pod/subresources.ts";
 import type { KubeObject } from "../../api/meta.ts";
 import { fromLabelSelector, matchesLabels } from "../../api/selector.ts";
@@ -31,10 +32,6 @@ const CONTROL_PLANE = ["node-role.kubernetes.io/control-plane", "node-role.kuber
 /** A static pod with the label of kubeadm and of `balsa up`. */
 function isOfControlPlane({ metadata: { annotations, labels } }: Pod): boolean {
   return annotations?.[MIRROR_ANNOTATION] !== undefined && labels?.tier === "control-plane";
-}
-
-export function isActive(pod: Pod): boolean {
-  return !isFinished(pod) && pod.metadata.deletionTimestamp === undefined;
 }
 
 /** False for pods that end with their node. */

@@ -3,6 +3,7 @@
  * controllers retry after a backoff, so any of them can be first. A fork takes the worst case for
  * the workload that has freed the quota: those that have waited longer retry first.
  */
+import { writesOf } from "../../runtime/create_limit.ts";
 import type { KubeObject } from "../../api/meta.ts";
 import { compareQuantities } from "../../api/quantity.ts";
 import { pods, resourceQuotas } from "../../api/resources.ts";
@@ -144,10 +145,6 @@ function isFreed({ status: { used = {}, hard = {} } = {} }: KubeObject, old: Kub
     !(it in hard) || compareQuantities(hard[it], hardBefore[it]) > 0 ||
     compareQuantities(used[it] ?? 0, usedBefore[it] ?? 0) < 0
   );
-}
-
-function writesOf(action: Action): readonly Action[] {
-  return action.kind === "batch" ? action.writes : [action];
 }
 
 function isPodCreation(action: Action): boolean {

@@ -3,7 +3,7 @@ import type { KubeList, KubeObject } from "../../api/meta.ts";
 import type { Resource } from "../../api/resource.ts";
 import { groupResourceOf } from "../../api/resource_names.ts";
 import { nodes } from "../../api/resources.ts";
-import { ApiError, forbidden } from "../../api/status.ts";
+import { ApiError, forbidden, nullIfNotFound } from "../../api/status.ts";
 import type { Client } from "../../client/client.ts";
 import { converted, earlierVersionsOf } from "./earlier_versions.ts";
 
@@ -76,9 +76,7 @@ type FirstPage = (page: (revision: string) => Promise<KubeList>) => Promise<Kube
 async function listServed(client: Lister, resource: Resource, first: FirstPage): Promise<KubeList> {
   for (const version of [resource.version, ...earlierVersionsOf(resource)]) {
     const served = version === resource.version ? resource : { ...resource, version };
-    const list = await listPages(client, served, first).catch((error) =>
-      error instanceof ApiError && error.code === 404 ? null : Promise.reject(error)
-    );
+    const list = await listPages(client, served, first).catch(nullIfNotFound);
     if (list === null) continue;
     if (served === resource) return list;
     const items = list.items.map((object) => converted(resource, version, object));

@@ -2,6 +2,7 @@
 import { createHash } from "node:crypto";
 import { existsSync } from "node:fs";
 import { join } from "node:path";
+import { isReady } from "../../api/conditions.ts";
 import type { KubeObject } from "../../api/meta.ts";
 import { endpointSlices, leases, nodes } from "../../api/resources.ts";
 import { ApiError } from "../../api/status.ts";
@@ -13,7 +14,6 @@ import { readKubeconfig } from "../../start/processes/component.ts";
 import { knownMembers } from "../administration.ts";
 import { SERVER_SLICES, serverUrls } from "../../start/server/known_servers.ts";
 import {
-  isReady,
   mailboxOf,
   NAMESPACE,
   ORDER,

@@ -64,8 +64,3 @@ export async function readinessProblem(options: TransportOptions): Promise<strin
     transport.close();
   }
 }
-
-export function isReady({ status }: KubeObject): boolean {
-  const conditions: readonly { type: string; status: string }[] = status?.conditions ?? [];
-  return conditions.some((one) => one.type === "Ready" && one.status === "True");
-}

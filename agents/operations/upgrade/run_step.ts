@@ -5,6 +5,7 @@
  * that restarts has the present one.
  */
 import { dirname } from "node:path";
+import { isReady } from "../../api/conditions.ts";
 import { createHttpsClient } from "../../client/https.ts";
 import { sleep, systemClock } from "../../machine/clock.ts";
 import { messageOf } from "../../machine/log.ts";
@@ -20,7 +21,7 @@ import {
   type Step,
   trialPath,
 } from "./local_service.ts";
-import { isReady, mailboxOf, readinessProblem, reportOf } from "./mailbox.ts";
+import { mailboxOf, readinessProblem, reportOf } from "./mailbox.ts";
 import { formatBuild } from "./release.ts";
 
 /** A new release must stay healthy for this long. */

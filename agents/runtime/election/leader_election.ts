@@ -5,7 +5,7 @@
  */
 import type { KubeObject } from "../../api/meta.ts";
 import { leases } from "../../api/resources.ts";
-import { ApiError, internalError } from "../../api/status.ts";
+import { ApiError, internalError, nullIfNotFound } from "../../api/status.ts";
 import { formatMicroTime } from "../../api/time.ts";
 import type { Client } from "../../client/client.ts";
 import { type Cancel, type Clock, sleep } from "../../machine/clock.ts";
@@ -180,14 +180,9 @@ class LeaseCandidate {
     this.#hasReportedClocks = true;
   }
 
-  async #read(): Promise<KubeObject | null> {
+  #read(): Promise<KubeObject | null> {
     const { client, namespace, name } = this.#options;
-    try {
-      return await client.get<KubeObject>(leases, { namespace, name });
-    } catch (error) {
-      if (error instanceof ApiError && error.reason === "NotFound") return null;
-      throw error;
-    }
+    return client.get<KubeObject>(leases, { namespace, name }).catch(nullIfNotFound);
   }
 
   /**

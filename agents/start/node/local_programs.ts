@@ -4,7 +4,7 @@ import { nodeUser } from "../../api/component_users.ts";
 import { LOCAL_NODE, type LocalProgram, programsOf } from "../../api/kinds/pod/local_programs.ts";
 import type { KubeObject } from "../../api/meta.ts";
 import { nodes, pods, replicaSets } from "../../api/resources.ts";
-import { ApiError } from "../../api/status.ts";
+import { nullIfNotFound } from "../../api/status.ts";
 import type { Client } from "../../client/client.ts";
 import type { NodesContext } from "./nodes.ts";
 import type { Step } from "../progress.ts";
@@ -52,7 +52,7 @@ export async function removeLocalPrograms(dataDir: string, client: Client): Prom
   const directory = join(dataDir, DIRECTORY);
   if (await Deno.stat(directory).then(() => false, () => true)) return;
   const { removeIfEmpty, removeTree } = await import("../../kubelet/volumes/remove_tree.ts");
-  await unlessDeleted(client.delete(nodes, { name: LOCAL_NODE }));
+  await client.delete(nodes, { name: LOCAL_NODE }).catch(nullIfNotFound);
   await deleteMisplaced(client, []);
   // A user can keep the programs in a directory of this name.
   for (const name of ["logs", "pods", "runs", "volumes"]) await removeTree(join(directory, name));
@@ -71,15 +71,9 @@ async function deleteMisplaced(client: Client, programs: readonly LocalProgram[]
       if (isLocal === programsOf(pod, programs).length > 0) continue;
       const { name = "", namespace } = pod.metadata;
       const options = isLocal ? { gracePeriodSeconds: 0 } : {};
-      await unlessDeleted(client.delete(pods, { namespace, name }, options));
+      await client.delete(pods, { namespace, name }, options).catch(nullIfNotFound);
     }
   }
-}
-
-async function unlessDeleted(deletion: Promise<unknown>): Promise<void> {
-  await deletion.catch((error) => {
-    if (!(error instanceof ApiError) || error.code !== 404) throw error;
-  });
 }
 
 /** A node may not read ReplicaSets. @returns 0 if the pod has none */
@@ -87,8 +81,6 @@ async function revisionOf(client: Client, { metadata }: KubeObject): Promise<num
   const owner = metadata.ownerReferences?.find(({ kind }) => kind === "ReplicaSet");
   if (owner === undefined) return 0;
   const found = await client.get(replicaSets, { namespace: metadata.namespace, name: owner.name })
-    .catch((error) =>
-      error instanceof ApiError && error.code === 404 ? null : Promise.reject(error)
-    );
+    .catch(nullIfNotFound);
   return Number(found?.metadata.annotations?.["deployment.kubernetes.io/revision"]) || 0;
 }

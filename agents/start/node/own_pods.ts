@@ -8,7 +8,7 @@ import { join } from "node:path";
 import { VOLUMES_DIRECTORY } from "../../api/kinds/storage/local_path.ts";
 import type { KubeObject } from "../../api/meta.ts";
 import { nodes, pods } from "../../api/resources.ts";
-import { ApiError } from "../../api/status.ts";
+import { nullIfNotFound } from "../../api/status.ts";
 import type { Client } from "../../client/client.ts";
 import type { ContainerRuntime, Sandbox } from "../../kubelet/runtime_port.ts";
 import type { Log } from "../../machine/log.ts";
@@ -65,7 +65,8 @@ async function sandboxesOfNode(
   sandboxes: readonly Sandbox[],
   { client, name }: RuntimeUser,
 ): Promise<readonly Sandbox[]> {
-  const { annotations, uid } = (await readNode(client, name))?.metadata ?? {};
+  const node = await client.get<KubeObject>(nodes, { name }).catch(nullIfNotFound);
+  const { annotations, uid } = node?.metadata ?? {};
   const { items } = await client.list(pods, { fieldSelector: `spec.nodeName=${name}` });
   const podUids = new Set(items.map(({ metadata }) => metadata.uid));
   const roots = new Set<Sandbox["root"]>();
@@ -76,14 +77,6 @@ async function sandboxesOfNode(
     if (hasSameNode || hasSameVolumes || podUids.has(podUid)) roots.add(root);
   }
   return sandboxes.filter(({ root }) => roots.has(root));
-}
-
-/** @returns null if it is not registered */
-function readNode(client: Client, name: string): Promise<KubeObject | null> {
-  return client.get<KubeObject>(nodes, { name }).catch((error) => {
-    if (error instanceof ApiError && error.code === 404) return null;
-    throw error;
-  });
 }
 
 export async function removeSandboxes(

@@ -3,10 +3,9 @@
  * work are replaced by rolling.ts.
  * Source: podsShouldBeOnNode of pkg/controller/daemon/daemon_controller.go (v1.36).
  */
-import { isTerminalPhase } from "../../../api/conditions.ts";
+import { isReady, isTerminalPhase } from "../../../api/conditions.ts";
 import type { Pod } from "../../../api/types.ts";
 import type { Action } from "../../../runtime/controller.ts";
-import { isReady } from "../../pod_state.ts";
 import { bySeniority, type Daemon, isLeaving } from "./daemon.ts";
 import type { FailureBackoff } from "./failure_backoff.ts";
 

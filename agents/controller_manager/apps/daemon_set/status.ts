@@ -2,9 +2,9 @@
  * PURE. The status of a DaemonSet.
  * Source: updateDaemonSetStatus of pkg/controller/daemon/daemon_controller.go (v1.36).
  */
+import { isReady } from "../../../api/conditions.ts";
 import type { DaemonSetStatus } from "../../../api/types.ts";
 import { withoutZeros } from "../../../runtime/status_write.ts";
-import { isReady } from "../../pod_state.ts";
 import { bySeniority, type Daemon } from "./daemon.ts";
 
 export function statusOf(daemon: Daemon, collisionCount: number | undefined): DaemonSetStatus {

@@ -1,9 +1,9 @@
 /** PURE. The groups of a StatefulSet's pods; each is sorted by ordinal. */
-import { isTerminal } from "../../../api/conditions.ts";
+import { isReady, isTerminal } from "../../../api/conditions.ts";
 import type { Pod, StatefulSet } from "../../../api/types.ts";
 import type { PlanInput } from "../../../runtime/controller.ts";
 import { type Classification, type PodCensus, PROVISIONAL } from "../../pod_census.ts";
-import { isReady, untilAvailableMillis } from "../../pod_state.ts";
+import { untilAvailableMillis } from "../../pod_state.ts";
 import { REVISION_LABEL } from "../controller_revisions.ts";
 import { isInRange, ordinalOf, withIdentity } from "./identity.ts";
 import { StatefulWrites } from "./writes.ts";

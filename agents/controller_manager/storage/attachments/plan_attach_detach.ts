@@ -5,7 +5,7 @@
  * Source: pkg/controller/volume/attachdetach (v1.36). Volumes of drivers that were built in once
  * are not translated for the drivers that replaced them.
  */
-import { isConditionTrue } from "../../../api/conditions.ts";
+import { isReady } from "../../../api/conditions.ts";
 import { semanticEqual } from "../../../api/json_values.ts";
 import { claimKeysOf } from "../../../api/kinds/pod/claims.ts";
 import type { KubeObject } from "../../../api/meta.ts";
@@ -113,10 +113,6 @@ function isSameNode(node: KubeObject, old: KubeObject): boolean {
     status?.volumesAttached,
   ];
   return isReady(node as Node) === isReady(old as Node) && semanticEqual(fields(node), fields(old));
-}
-
-function isReady(node: Node | undefined): boolean {
-  return isConditionTrue(node?.status?.conditions, "Ready");
 }
 
 /** Since when volumes have been unwanted on a node, by the uid of the attachment. */

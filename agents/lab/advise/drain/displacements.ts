@@ -1,5 +1,5 @@
 /** PURE. Follows the pods that lose their node during an action, and finds their replacements. */
-import { findCondition } from "../../../api/conditions.ts";
+import { findCondition, isPreempted } from "../../../api/conditions.ts";
 import type { KubeObject } from "../../../api/meta.ts";
 import type { Change } from "../../../client/informer.ts";
 import { controllerOf } from "../../fork/copy/copied_objects.ts";
@@ -75,9 +75,4 @@ function slotOf(pod: KubeObject): string {
   const { name, annotations } = pod.metadata;
   if (controllerOf(pod)?.kind === "StatefulSet") return `${workload} ${name}`;
   return workload && `${workload} ${annotations?.[COMPLETION_INDEX] ?? ""}`;
-}
-
-function isPreempted({ status }: KubeObject): boolean {
-  const target = findCondition(status?.conditions, "DisruptionTarget");
-  return target?.status === "True" && target.reason === "PreemptionByScheduler";
 }

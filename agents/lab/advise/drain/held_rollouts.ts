@@ -2,11 +2,10 @@
  * A DaemonSet's rollout waits for its pod on each node. The removal of a node whose pod is not ready
  * lets it replace the pods of other nodes, and their replacements can fail in the same way.
  */
-import { findCondition } from "../../../api/conditions.ts";
+import { findCondition, isReady } from "../../../api/conditions.ts";
 import type { Pod } from "../../../api/types.ts";
 import { daemonSets } from "../../../api/resources.ts";
 import { targetNode } from "../../../controller_manager/apps/daemon_set/placement.ts";
-import { isReady } from "../../../controller_manager/pod_state.ts";
 import { controllerOf } from "../../fork/copy/copied_objects.ts";
 import { workloadOf } from "../../fork/fork_pods.ts";
 import { filterMessage } from "../../fork/format_report.ts";

@@ -5,7 +5,7 @@
 import type { KubeObject } from "../../../api/meta.ts";
 import type { Resource } from "../../../api/resource.ts";
 import * as rows from "../../../api/resources.ts";
-import { ApiError } from "../../../api/status.ts";
+import { nullIfNotFound } from "../../../api/status.ts";
 import { storageKey, storagePrefix } from "../../../apiserver/mod.ts";
 import type { Client } from "../../../client/client.ts";
 import { resourceOfOwner } from "../../fork/copy/copied_objects.ts";
@@ -179,24 +179,19 @@ function lossOf(place: string, nodes: readonly KubeObject[]): Demand {
       const pods = nodes.flatMap((node) => rehearsal.podsOn(nameOf(node)));
       for (const node of nodes) await client.delete(rows.nodes, { name: nameOf(node) });
       for (const { metadata: { namespace, name = "" } } of pods) {
-        await ifFound(client.delete(rows.pods, { namespace, name }, { gracePeriodSeconds: 0 }));
+        await client.delete(rows.pods, { namespace, name }, { gracePeriodSeconds: 0 })
+          .catch(nullIfNotFound);
       }
     },
   };
 }
 
-function setSpec(
+async function setSpec(
   client: Client,
   resource: Resource,
   { namespace, name = "" }: KubeObject["metadata"],
   spec: object,
 ): Promise<void> {
   const patch = { type: "application/merge-patch+json", body: { spec } } as const;
-  return ifFound(client.patch(resource, { namespace, name }, patch));
-}
-
-async function ifFound(request: Promise<unknown>): Promise<void> {
-  await request.catch((error) => {
-    if (!(error instanceof ApiError) || error.code !== 404) throw error;
-  });
+  await client.patch(resource, { namespace, name }, patch).catch(nullIfNotFound);
 }

@@ -2,7 +2,7 @@
 import { findCondition } from "../../../api/conditions.ts";
 import type { KubeObject } from "../../../api/meta.ts";
 import * as rows from "../../../api/resources.ts";
-import { ApiError, badRequest } from "../../../api/status.ts";
+import { badRequest, nullIfNotFound } from "../../../api/status.ts";
 import type { Pod } from "../../../api/types.ts";
 import { createInProcessClient } from "../../../client/in_process.ts";
 import { REVISION_LABEL } from "../../../controller_manager/apps/controller_revisions.ts";
@@ -151,10 +151,8 @@ function replaceHeldPods(fork: Fork, workload: KubeObject): Promise<void> {
     const isCurrent = currentPodsOf(workload, store.entries);
     const pods = components.pods.lister.byIndex(BY_WORKLOAD, `${namespace}/${kind}/${name}`);
     for (const { metadata } of pods.filter((pod) => !isCurrent(pod))) {
-      await client.delete(rows.pods, { namespace, name: metadata.name! }).catch((error) => {
-        // Without the partition, the controller can be first.
-        if (!(error instanceof ApiError) || error.code !== 404) throw error;
-      });
+      // Without the partition, the controller can be first.
+      await client.delete(rows.pods, { namespace, name: metadata.name! }).catch(nullIfNotFound);
     }
   });
 }

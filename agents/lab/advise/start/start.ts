@@ -1,4 +1,5 @@
 /** `balsa advise start`: when a pod, or the first pod of a Job, will get a node. */
+import { isActive } from "../../../controller_manager/pod_state.ts";
 import type { KubeObject } from "../../../api/meta.ts";
 import { jobs, podGroups, pods, priorityClasses } from "../../../api/resources.ts";
 import { badRequest, notFound } from "../../../api/status.ts";
@@ -14,7 +15,6 @@ import { type Image, listingOf, nameOf, type Origin } from "../../cluster/image.
 import type { Section, StartAdvice } from "../../fork/reports.ts";
 import { podsOf } from "../../workloads/traces/manifests.ts";
 import { controllerOf } from "../../fork/copy/copied_objects.ts";
-import { isActive } from "../blockers.ts";
 import { Futures, HORIZON_MILLIS } from "./futures.ts";
 import { boundMillisOf, History, uniform } from "../../fork/history.ts";
 

@@ -1,5 +1,5 @@
 /** Converts the changes of pods to the events of a recording. */
-import { findCondition } from "../../../api/conditions.ts";
+import { isPreempted } from "../../../api/conditions.ts";
 import { equalJson } from "../../../api/json_values.ts";
 import type { Pod } from "../../../api/types.ts";
 import { isFinished } from "../../../kube_scheduler/encode.ts";
@@ -44,7 +44,7 @@ export class PodRecorder {
     if (known.stage === "waiting" && node) {
       this.#notify({ kind: known.stage = "bound", atMillis, uid, node });
     }
-    if (known.stage === "bound" && isVictim(pod) && (hasEnded || deletionTimestamp)) {
+    if (known.stage === "bound" && isPreempted(pod) && (hasEnded || deletionTimestamp)) {
       this.#notify({ kind: known.stage = "preempted", atMillis, uid });
     }
     if (known.stage !== "ended" && hasEnded) {
@@ -75,11 +75,6 @@ export class PodRecorder {
     }
     return id;
   }
-}
-
-function isVictim({ status }: Pod): boolean {
-  const target = findCondition(status?.conditions, "DisruptionTarget");
-  return target?.status === "True" && target.reason === "PreemptionByScheduler";
 }
 
 function omissionsOf({ spec }: Pod, row: PodSpecRow): string[] {

@@ -1,5 +1,5 @@
 /** PURE. The local addresses at which a machine serves a Gateway that has `addresses`. */
-import { contains, formatAddress, parseAddress, parseBlock } from "../../../../api/ip.ts";
+import { canonicalAddress, contains, parseAddress, parseBlock } from "../../../../api/ip.ts";
 import type { Gateway } from "./types.ts";
 
 export interface MachineAddresses {
@@ -24,7 +24,7 @@ export function servedAddresses(
   { interfaces, published }: MachineAddresses,
 ): readonly string[] | undefined {
   const named = namedAddresses(gateway);
-  const [all, own] = [published.map(canonical), interfaces.map(addressOf)];
+  const [all, own] = [published.map(canonicalAddress), interfaces.map(addressOf)];
   const elsewhere = all.filter((one) => named.includes(one) && !own.includes(one));
   const translated = elsewhere.filter((one) => !isWithin(one, interfaces));
   if (named.length === 0 || translated.some((one) => !isWithin(one, PRIVATE))) return undefined;
@@ -40,21 +40,16 @@ export function servedAddresses(
 /** @returns the published addresses that a Gateway names; all if it names none */
 export function publishedFor(gateway: Gateway, published: readonly string[]): readonly string[] {
   const named = namedAddresses(gateway);
-  return published.filter((one) => named.length === 0 || named.includes(canonical(one)));
+  return published.filter((one) => named.length === 0 || named.includes(canonicalAddress(one)));
 }
 
 /** An entry without a value leaves the choice to the proxy, and does not widen the others. */
 function namedAddresses({ spec }: Gateway): readonly string[] {
-  return (spec.addresses ?? []).flatMap(({ value }) => value ? canonical(value) : []);
+  return (spec.addresses ?? []).flatMap(({ value }) => value ? canonicalAddress(value) : []);
 }
 
 function addressOf(subnet: string): string {
-  return canonical(subnet.split("/")[0]);
-}
-
-function canonical(text: string): string {
-  const address = parseAddress(text);
-  return address === null ? text : formatAddress(address);
+  return canonicalAddress(subnet.split("/")[0]);
 }
 
 function isWithin(text: string, ranges: readonly string[]): boolean {
