@@ -14,7 +14,7 @@ import { observeRefusals } from "../../operations/status/refusals.ts";
 import { parseAddressRange } from "./address_range.ts";
 import { bareMetal } from "./bare_metal.ts";
 import { cloudControllers } from "./controllers.ts";
-import { loadBalancerController } from "./plan_load_balancer.ts";
+import { FINALIZER, loadBalancerController } from "./plan_load_balancer.ts";
 import { unservedServiceController } from "./plan_unserved_service.ts";
 import type { CloudProvider } from "./provider.ts";
 import { addressLeaseController } from "./plan_address_leases.ts";
@@ -396,6 +396,33 @@ Deno.test("an event names --cloud-provider if no load balancer serves a Service"
   const text = String(event.note ?? event.message);
   assert.match(text, /--cloud-provider bare-metal .* each node's address, port 30080$/);
   await manager.stop();
+});
+
+Deno.test("without a provider, only the finalizer of another controller holds a Service", async () => {
+  const world = new PlanWorld(unservedServiceController);
+  const client = world.api.client();
+  const creator = { manager: "kubectl", fieldsV1: { "f:spec": {} } };
+  const fieldsV1 = { "f:metadata": { "f:finalizers": { [`v:"${FINALIZER}"`]: {} } } };
+  const cases = {
+    own: [creator, { manager: "kube-controller-manager", fieldsV1 }],
+    earlier: [creator],
+    cloud: [creator, { manager: "cloud-controller-manager", fieldsV1 }],
+    unknown: undefined,
+  };
+  for (const [name, managedFields] of Object.entries(cases)) {
+    const service = serviceOf(name, {}, { finalizers: [FINALIZER], managedFields });
+    await client.create(services, { ...service, ...ingress("10.0.0.1") });
+  }
+  const held = () =>
+    world.api.all("services").filter(({ metadata }) => metadata.finalizers?.includes(FINALIZER))
+      .map(({ metadata }) => metadata.name).sort();
+  await world.settle();
+  assert.equal(held().length, 4);
+  for (const name of Object.keys(cases)) {
+    await client.delete(services, { namespace: "default", name });
+  }
+  await world.settle();
+  assert.deepEqual(held(), ["cloud", "unknown"]);
 });
 
 Deno.test("with externalTrafficPolicy Local, only nodes with a ready endpoint are published", async () => {

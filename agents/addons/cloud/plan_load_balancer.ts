@@ -144,9 +144,7 @@ export function planLoadBalancer(key: string, { view, failure }: PlanInput): rea
       request: { kind: "release", service },
       next: () => [
         event("Normal", "DeletedLoadBalancer", "Deleted load balancer"),
-        ...inOrder(writeStatus(service, []), [
-          writeFinalizers(service, finalizers.filter((one) => one !== FINALIZER)),
-        ]),
+        ...inOrder(writeStatus(service, []), [removeFinalizer(service)]),
       ],
     };
     return [...failed, event("Normal", "DeletingLoadBalancer", "Deleting load balancer"), call];
@@ -179,6 +177,11 @@ function writeStatus(service: Service, ingress: readonly LoadBalancerIngress[]):
   if (equalJson(service.status?.loadBalancer?.ingress ?? [], ingress)) return [];
   const loadBalancer = { ingress: ingress.length === 0 ? null : ingress };
   return [patchStatus(services, service, { loadBalancer })];
+}
+
+export function removeFinalizer(service: Service): Action {
+  const { finalizers = [] } = service.metadata;
+  return writeFinalizers(service, finalizers.filter((one) => one !== FINALIZER));
 }
 
 function writeFinalizers(service: Service, finalizers: readonly string[]): Action {

@@ -1,28 +1,51 @@
 /**
  * Without a cloud provider, a Service of type LoadBalancer stays pending unless another program
- * serves it, such as MetalLB. Creates an Event that explains how to get an address.
+ * serves it, such as MetalLB. Creates an Event that explains how to get an address, and lets a
+ * Service be deleted that Balsa's provider served earlier.
  */
 import { services } from "../../api/resources.ts";
 import { parseMillis } from "../../api/time.ts";
 import type { Service } from "../../api/types.ts";
 import { objectKey, parseObjectKey } from "../../client/lister.ts";
 import type { Action, Controller, PlanInput } from "../../runtime/controller.ts";
-import { FINALIZER } from "./plan_load_balancer.ts";
+import { FINALIZER, removeFinalizer } from "./plan_load_balancer.ts";
 
 /** A load balancer implementation updates a new Service sooner. */
 const TIMEOUT_MILLIS = 10_000;
+const OWN_MANAGER = "kube-controller-manager";
 
 export const unservedServiceController: Controller = {
   name: "service-controller",
   workers: 1,
   watches: [{
     resource: services,
-    keysOf: (service) => isPending(service as Service) ? [objectKey(service)] : [],
+    keysOf: (service) => hasWork(service as Service) ? [objectKey(service)] : [],
     // Labels and annotations change often, and don't matter here.
-    ignoreUpdate: (service, old) => isPending(service as Service) === isPending(old as Service),
+    ignoreUpdate: (service, old) =>
+      !isAbandoned(service as Service) &&
+      isPending(service as Service) === isPending(old as Service),
   }],
   plan: planUnservedService,
 };
+
+function hasWork(service: Service): boolean {
+  return isPending(service) || isAbandoned(service);
+}
+
+/**
+ * A cloud's controller uses the same finalizer, and has to delete a load balancer first. It then owns
+ * the entry, whereas that of 1.4.0 has no owner.
+ */
+function isAbandoned({ metadata }: Service): boolean {
+  if (metadata.deletionTimestamp === undefined || !metadata.finalizers?.includes(FINALIZER)) {
+    return false;
+  }
+  const entries = metadata.managedFields ?? [];
+  return entries.length > 0 &&
+    entries.every(({ fieldsV1 = {}, manager }) =>
+      manager === OWN_MANAGER || !JSON.stringify(fieldsV1).includes(FINALIZER)
+    );
+}
 
 /** Excludes Services with a `loadBalancerClass`, which their own implementation serves. */
 function isPending({ metadata, spec, status }: Service): boolean {
@@ -43,7 +66,8 @@ export function planUnservedService(
   { nowMillis, view }: PlanInput,
 ): readonly Action[] {
   const service = view.get<Service>(services, parseObjectKey(key));
-  if (service === undefined || !isPending(service)) return [];
+  if (service === undefined || !hasWork(service)) return [];
+  if (isAbandoned(service)) return [removeFinalizer(service)];
   const { creationTimestamp = "" } = service.metadata;
   const leftMillis = parseMillis(creationTimestamp) + TIMEOUT_MILLIS - nowMillis;
   if (leftMillis > 0) return [{ kind: "requeue", afterMillis: leftMillis }];
