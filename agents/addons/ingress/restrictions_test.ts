@@ -89,9 +89,12 @@ Deno.test("no kind of route uses an ExternalName unless its namespace has the la
   withIngress(
     async (world) => {
       const { client, logged } = world;
-      const ports = ["TCP", "UDP"].map((protocol) => ({ name: protocol, port: 80, protocol }));
-      const spec = { type: "ExternalName", externalName: HOST, ports };
-      await client.create(services, { metadata: { namespace: NAMESPACE, name: "alias" }, spec });
+      const aliasOf = (externalName: string) => ({
+        metadata: { namespace: NAMESPACE, name: "alias" },
+        spec: { type: "ExternalName", externalName },
+      });
+      await serve(client, "local", [freePort()]);
+      await client.create(services, aliasOf("local.shop.svc"));
       const streams = ["TLS", "TCP", "UDP"].map((protocol) => ({
         name: protocol,
         protocol,
@@ -117,6 +120,14 @@ Deno.test("no kind of route uses an ExternalName unless its namespace has the la
       await untilRefused(client, []);
       // The name is resolved now; loopback stays closed.
       assert.deepEqual(await responses(), ["502", "502"]);
+      for (const name of [HOST, "localhost."]) {
+        await client.update(services, aliasOf(name));
+        await untilPasses(async () => {
+          for (const text of await untilRefused(client, all)) assert(text.includes(`for ${name},`));
+        });
+      }
+      await client.update(services, aliasOf("local.shop.svc"));
+      await untilRefused(client, []);
       await client.update(namespaces, { metadata: { name: NAMESPACE } });
       await untilRefused(client, all);
       assert.deepEqual(await responses(), ["500", "500"]);

@@ -324,9 +324,10 @@ Deno.test("an ExternalName Service needs no ports, and can't refer to this machi
   });
   await withIngress(async ({ client, http, logged }) => {
     await allowExternalNames(client);
+    await serve(client, "local", [backend.port]);
     await client.create(services, {
       metadata: { namespace: "shop", name: "outside" },
-      spec: { type: "ExternalName", externalName: "localhost" },
+      spec: { type: "ExternalName", externalName: "local.shop.svc" },
     } as KubeObject);
     const service = { name: "outside", port: { number: backend.port } };
     const paths = [{ path: "/", pathType: "Prefix", backend: { service } }];
@@ -334,7 +335,7 @@ Deno.test("an ExternalName Service needs no ports, and can't refer to this machi
     const answer = await fetch(http);
     await answer.text();
     assert.deepEqual([answer.status, seen], [502, []]);
-    assert.match(logged.join(), /localhost has the address/);
+    assert.match(logged.join(), /local.shop.svc has the address/);
   });
   await backend.close();
 });

@@ -21,7 +21,8 @@ import { Backends } from "./backends.ts";
 import type { EndpointSlice, Service } from "../../../api/types.ts";
 import { serviceRecords } from "../../dns/records/service_records.ts";
 import type { ResponseSink } from "./exchange.ts";
-import { isAllowed, resolveExternal } from "./external_name.ts";
+import { isAllowed } from "../plan/local_addresses.ts";
+import { resolveExternal } from "./external_name.ts";
 
 const PREFACE_BYTES = 24;
 const PING = 6;

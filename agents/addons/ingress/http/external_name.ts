@@ -3,13 +3,9 @@
  * a Service can't reach local listeners or a cloud's metadata service.
  */
 import { lookup } from "node:dns/promises";
-import { contains, formatAddress, parseAddress, parseBlock } from "../../../api/ip.ts";
+import { formatAddress, parseAddress } from "../../../api/ip.ts";
 import type { ServiceRecords } from "../../dns/records/service_records.ts";
-
-const FORBIDDEN = [
-  ...["0.0.0.0/8", "127.0.0.0/8", "169.254.0.0/16"],
-  ...["::/127", "::ffff:0:0/96", "fe80::/10"],
-].map((block) => parseBlock(block)!);
+import { isAllowed } from "../plan/local_addresses.ts";
 
 /** An ExternalName can refer to another one, also in a circle. */
 const MAX_ALIASES = 8;
@@ -53,10 +49,4 @@ async function addressesOf(
   if (host.length === 0 && !isHeadless) return addresses.map((one) => formatAddress(one));
   return endpoints.filter(({ hostname }) => host.length === 0 || hostname === host.join("."))
     .map(({ address }) => formatAddress(address));
-}
-
-/** @param text an IP address */
-export function isAllowed(text: string): boolean {
-  const address = parseAddress(text);
-  return address !== null && !FORBIDDEN.some((block) => contains(block, address));
 }

@@ -5,6 +5,7 @@
 import type { KubeObject } from "../../../api/meta.ts";
 import type { Service } from "../../../api/types.ts";
 import type { WeightedBackend } from "../routes.ts";
+import { isLocalName } from "./local_addresses.ts";
 import type { Planned } from "./plan_ingress.ts";
 import type { ServiceOf } from "./protections.ts";
 
@@ -31,7 +32,14 @@ export function externalNameRefusal(
   name: string,
   { externalNamespaces, serviceOf }: BackendContext,
 ): string | undefined {
-  if (externalNamespaces?.has(namespace) || !isExternalName(serviceOf(namespace, name))) return;
+  const service = serviceOf(namespace, name);
+  if (!isExternalName(service)) return;
+  const target = service!.spec.externalName ?? "";
+  if (isLocalName(target)) {
+    return `Service ${namespace}/${name} is an ExternalName for ${target}, but loopback and ` +
+      "link-local addresses can't be backends; name another address of the machine";
+  }
+  if (externalNamespaces?.has(namespace)) return;
   return `Service ${namespace}/${name} is an ExternalName, which can publish any address that ` +
     "the node reaches; an administrator allows this with: kubectl label namespace " +
     `${namespace} ${EXTERNAL_NAMES_LABEL}=true`;

@@ -6,7 +6,7 @@ import { compileRegex } from "../../../../api/regex.ts";
 import { parseDuration } from "../../../../api/time.ts";
 import { byteText, pathOfRule } from "../../paths.ts";
 import type { FieldMatch, PathMatch, Route, RoutePolicy, WeightedBackend } from "../../routes.ts";
-import { type BackendContext, externalNameRefusal } from "../external_names.ts";
+import { type BackendContext, externalNameRefusal, isExternalName } from "../external_names.ts";
 import { patternOf } from "../pattern.ts";
 import { planFilters } from "./plan_filters.ts";
 import type {
@@ -117,10 +117,12 @@ export function planBackend(
   const refusal = externalNameRefusal(namespace, name, context);
   if (refusal !== undefined) return fail("RefNotPermitted", refusal);
   const protocol = route.kind === "UDPRoute" ? "UDP" : "TCP";
-  const found = serviceOf(namespace, name)?.spec.ports?.find((one) =>
+  const service = serviceOf(namespace, name);
+  const found = service?.spec.ports?.find((one) =>
     one.port === port && (one.protocol ?? "TCP") === protocol
   );
-  if (found === undefined) {
+  // As for an Ingress, an ExternalName needs no ports.
+  if (found === undefined && !(isExternalName(service) && port > 0)) {
     return fail(
       "BackendNotFound",
       `there is no Service ${namespace}/${name} with ${protocol} port ${port}`,
@@ -136,7 +138,7 @@ export function planBackend(
     backend: {
       weight,
       // Ports of two protocols can have the same number, but not the same name.
-      backend: { namespace, service: name, port: found.name || port },
+      backend: { namespace, service: name, port: found?.name || port },
       ...(host === undefined ? {} : { host }),
       ...(requestFields === undefined ? {} : { requestFields }),
       ...(responseFields === undefined ? {} : { responseFields }),
