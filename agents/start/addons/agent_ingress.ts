@@ -3,6 +3,7 @@
  * administrator grants this permission to single nodes. A failure does not prevent the node from
  * starting.
  */
+import { withdrawStatuses } from "../../addons/ingress/withdraw_statuses.ts";
 import { isConditionTrue } from "../../api/conditions.ts";
 import { INGRESS_PORTS_ANNOTATION } from "../../api/ingress_ports.ts";
 import { parseAddress } from "../../api/ip.ts";
@@ -11,6 +12,7 @@ import { ingresses, nodes, secrets } from "../../api/resources.ts";
 import { ApiError } from "../../api/status.ts";
 import type { Node } from "../../api/types.ts";
 import { sleep, within } from "../../machine/clock.ts";
+import { messageOf } from "../../machine/log.ts";
 import { type Change, Informer } from "../../client/informer.ts";
 import type { IngressSettings } from "../../flags/ingress_flags.ts";
 import type { NodeContext } from "../processes/component.ts";
@@ -93,11 +95,29 @@ function printHowToAllow({ nodeName, print }: Context): void {
   );
 }
 
+/** For a node without a proxy. A failure does not prevent it from starting. */
+export async function endEarlierIngress(context: NodeContext): Promise<void> {
+  const { client, log, nodeName: name } = context;
+  const node = await client.get<Node>(nodes, { name }).catch(() => null);
+  const marks = { ...node?.metadata.labels, ...node?.metadata.annotations };
+  // Without a mark, the addresses can be those of a separate `balsa ingress`.
+  if (
+    node !== null && [LABEL, INGRESS_PORTS_ANNOTATION, INGRESS_PROBLEM].some((key) => key in marks)
+  ) {
+    await withdrawStatuses(client, addressesOf(node)).catch((error) =>
+      log("warn", "Ingresses and Gateways might keep this node's address", {
+        reason: messageOf(error),
+      })
+    );
+  }
+  await withdraw(context);
+}
+
 /**
- * Removes the node from the statuses of Ingresses.
+ * Makes the other proxies remove the node from the statuses.
  * @param keepsPorts true if it will serve again
  */
-export async function withdraw(
+async function withdraw(
   { client, nodeName: name }: NodeContext,
   keepsPorts = false,
 ): Promise<void> {

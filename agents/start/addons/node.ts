@@ -6,7 +6,7 @@ import { NETWORK_NAME } from "../../addons/network/plan_pod_network.ts";
 import { ADDRESSES } from "../../addons/network/stale_sandboxes.ts";
 import { MAX_PODS, newNode } from "../../kubelet/node/node.ts";
 import { contextOf, type NodeComponent } from "../node/starting_node.ts";
-import { startAgentIngress, withdraw } from "./agent_ingress.ts";
+import { endEarlierIngress, startAgentIngress } from "./agent_ingress.ts";
 import { isOwnDns, startClusterDns } from "./cluster_dns.ts";
 import { startIngress, withIngressPorts } from "./ingress.ts";
 import { startNetworkPolicy } from "./network_policy.ts";
@@ -18,9 +18,8 @@ import { serviceUnit } from "../../machine/service_manager.ts";
 export const ADDONS_BEFORE_KUBELET: readonly NodeComponent[] = [
   {
     name: "end of an earlier ingress proxy",
-    // A separate `balsa ingress` writes nothing to Nodes.
     isWanted: ({ ingress }) => ingress === null,
-    start: (_, node) => withdraw(contextOf(node, "ingress")).then(() => () => {}),
+    start: (_, node) => endEarlierIngress(contextOf(node, "ingress")).then(() => () => {}),
   },
   {
     name: "traffic service",

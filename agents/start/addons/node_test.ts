@@ -1,7 +1,8 @@
 import assert from "node:assert/strict";
 import { parseFlags } from "../../../store/base/flags/flag_table.ts";
 import { MemoryApi } from "../../../tests/fakes/memory_api.ts";
-import { nodes } from "../../api/resources.ts";
+import { GATEWAY_RESOURCES } from "../../addons/ingress/plan/gateway/types.ts";
+import { ingressClasses, ingresses, nodes } from "../../api/resources.ts";
 import { nodeSettingsOf } from "../../flags/node_settings.ts";
 import { AGENT_SECTIONS } from "../../flags/server_flags.ts";
 import { ManualClock } from "../../machine/manual_clock.ts";
@@ -31,4 +32,42 @@ Deno.test("--ingress none frees the proxy's ports, also in a cluster with its ow
     "balsa.dev/ingress-ports",
   ]);
   assert.deepEqual(await namesAfter("--ingress=none"), []);
+});
+
+Deno.test("--ingress none removes the address of the node's former proxy from statuses", async () => {
+  const api = new MemoryApi(new ManualClock());
+  const client = api.client();
+  const node = { clientOf: () => client, identity: { name: "n1" } } as unknown as StartingNode;
+  const { start } = ADDONS_BEFORE_KUBELET.find(({ name }) => name.includes("ingress"))!;
+  const { gatewayclasses, gateways } = GATEWAY_RESOURCES;
+  const both = ["192.0.2.1", "192.0.2.2"];
+  for (const name of ["balsa", "other"]) {
+    const [controller, metadata] = [`${name}.dev/ingress`, { namespace: "shop", name }];
+    await client.create(ingressClasses, { metadata: { name }, spec: { controller } });
+    await client.create(gatewayclasses, {
+      metadata: { name },
+      spec: { controllerName: controller },
+    });
+    await client.create(ingresses, {
+      metadata,
+      spec: { ingressClassName: name },
+      status: { loadBalancer: { ingress: both.map((ip) => ({ ip })) } },
+    });
+    await client.create(gateways, {
+      metadata,
+      spec: { gatewayClassName: name },
+      status: { addresses: both.map((value) => ({ value })) },
+    });
+  }
+  const addressesAfterStart = async () => {
+    await start({} as never, node);
+    return [...api.all("ingresses"), ...api.all("gateways")]
+      .map(({ status }) => JSON.stringify(status).match(/192[\d.]+/g));
+  };
+  const status = { addresses: [{ type: "InternalIP", address: both[0] }] };
+  await client.create(nodes, { metadata: { name: "n1" }, status });
+  assert.deepEqual(await addressesAfterStart(), [both, both, both, both], "it had no proxy");
+  const body = { metadata: { annotations: { "balsa.dev/ingress-ports": "80/TCP" } } };
+  await client.patch(nodes, { name: "n1" }, { type: "application/merge-patch+json", body });
+  assert.deepEqual(await addressesAfterStart(), [[both[1]], both, [both[1]], both]);
 });
