@@ -151,6 +151,8 @@ const STEPS: Readonly<Record<string, (site: Site) => Promise<void>>> = {
         /^ok +firewall .* added the chain BALSA-FORWARD of iptables;/m,
       ]
     ) assert.match(printed, line);
+    // Without the permission, the node would free the proxy's ports for a waiting load balancer.
+    assert.doesNotMatch(site.one.log(), /ingresses are served when this node has permission/);
   },
   async "a port of Ingresses that is in use is reported, and served once it is free"(site) {
     await site.shows("status --once", /^(?![^]*'s clock)[^]*! node one does not serve .*port 80/);

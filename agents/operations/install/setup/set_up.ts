@@ -151,7 +151,13 @@ async function hasCaOf(serverData: string, { token }: Joining): Promise<boolean>
   return pemBlocks(pem, "certificate").map(hashCertificate).includes(readJoinToken(token).caHash);
 }
 
-async function runService(role: Role, joining: Joining | null, setup: Setup): Promise<void> {
+/** @param prepare runs when the service's settings are written, before it starts */
+async function runService(
+  role: Role,
+  joining: Joining | null,
+  setup: Setup,
+  prepare?: () => Promise<void>,
+): Promise<void> {
   const { print, readFlags, roles, timeout } = setup;
   const isRepeated = await isInstalled(role, "/");
   await removeInstalled(role, "/");
@@ -168,6 +174,7 @@ async function runService(role: Role, joining: Joining | null, setup: Setup): Pr
     await Deno.mkdir(directory, { recursive: true, mode: 0o700 });
   }
   if (joining !== null) await writeSecret(tokenPath(role), joining.token);
+  await prepare?.();
   print(`${isRepeated ? "restarting" : "starting"} balsa-${role}`);
   await startService(role, timeout);
   if (joining === null) return;
@@ -197,10 +204,13 @@ async function runLocalAgent(serverData: string, setup: Setup): Promise<void> {
     await grantAgents(client);
     return { server, token: await createToken(client, request) };
   });
-  await runService("agent", joining, setup);
-  const { agent } = await setup.readFlags();
+  // A node without the permission frees the proxy's ports, which a waiting load balancer would take.
+  await runService("agent", joining, setup, async () => {
+    const { agent } = await setup.readFlags();
+    if (agent.ingress === "none") return;
+    await retry(serverData, setup, ({ client }) => grantIngress(client, nodeNameOf(agent)));
+  });
   await retry(serverData, setup, async ({ client }) => {
-    if (agent.ingress !== "none") await grantIngress(client, nodeNameOf(agent));
     // Those of failed attempts too.
     for (const token of await listTokens(client)) {
       if (token.description === description) await deleteToken(client, token);
