@@ -13,8 +13,13 @@ import type { ManifestFile, ManifestObject } from "./plan_manifests.ts";
 const DEFINING = [CHART, "apiextensions.k8s.io/CustomResourceDefinition"];
 /** The groups of Kubernetes that no definition can extend. */
 const BUILT_IN_GROUP = /^[^.]*\/[^/]*$/;
-/** Rejections as invalid that another object of the file can resolve. */
-const CAUSED_BY_OTHERS = /already allocated/;
+/** By type, the rejections as invalid that such an object of the same file can resolve. */
+const RESOLVES: ReadonlyMap<string, RegExp> = new Map([
+  ["/LimitRange", /equal to \S+ limit/],
+  ["/Namespace", /admin access to devices/],
+  ["/Service", /already allocated/],
+  ["networking.k8s.io/ServiceCIDR", /range of valid IPs/],
+]);
 
 /**
  * @param record of the file, before
@@ -29,12 +34,12 @@ export async function applyFile(
 ): Promise<ManifestRecord> {
   const entries = new Map(record.entries.map((one) => [identityOf(one), one]));
   const problems: string[] = [];
-  const defines = content.objects.some(({ reference }) => DEFINING.includes(typeOf(reference)));
+  const types = [...new Set(content.objects.map(({ reference }) => typeOf(reference)))];
   const placeOf = ({ line, reference: { kind, name } }: ManifestObject) =>
     `line ${line}: ${kind || "object"} ${name}`;
   for (const one of due.length > 1 ? due : []) {
     const error = await check(one, client);
-    if (error === null || !isErrorOfText(error, one, defines)) continue;
+    if (error === null || !isErrorOfText(error, one, types)) continue;
     problems.push(`${placeOf(one)}: ${error.message}`);
   }
   for (const one of problems.length === 0 ? due : []) {
@@ -63,15 +68,21 @@ async function check({ object }: ManifestObject, client: Client): Promise<Error 
 /**
  * False if the object might wait for a kind, a namespace or a policy, which can in turn need the
  * other objects of its file.
- * @param defines whether the file can change custom kinds
+ * @param types of the objects of its file
  */
-function isErrorOfText(error: Error, { reference }: ManifestObject, defines: boolean): boolean {
+function isErrorOfText(
+  error: Error,
+  { reference }: ManifestObject,
+  types: readonly string[],
+): boolean {
   if (error instanceof UnknownKind) return BUILT_IN_GROUP.test(typeOf(reference));
   if (!(error instanceof ApiError)) return true;
   if (isAdmissionFailure(error)) return false;
   const [version, group = ""] = reference.apiVersion.split("/").reverse();
+  const defines = types.some((type) => DEFINING.includes(type));
   if (defines && findKind(group, version, reference.kind) === undefined) return false;
-  return [400, 422].includes(error.status.code!) && !CAUSED_BY_OTHERS.test(error.message);
+  return [400, 422].includes(error.status.code!) &&
+    !types.some((type) => RESOLVES.get(type)?.test(error.message));
 }
 
 function errorOf(error: unknown): Error {

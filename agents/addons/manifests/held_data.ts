@@ -18,7 +18,7 @@ import type { Client } from "../../client/client.ts";
 import { releaseOfPart } from "../helm/helm_chart.ts";
 import { type Find, finderOf, listLive, mark, rejectionOf } from "./cluster_objects.ts";
 import { isFromManifest } from "./managers.ts";
-import { formatReference, typeOf } from "./object_reference.ts";
+import { formatReference, type ObjectReference, typeOf } from "./object_reference.ts";
 import {
   hasTemplateOf,
   type Holder,
@@ -107,24 +107,34 @@ function ownerFinderOf(client: Client, leaving: readonly KubeObject[]): Find {
   let definitions: readonly KubeObject[] | undefined;
   return async (owner) => {
     definitions ??= await listLive(client, customResourceDefinitions);
-    const { group, versions } =
-      definitions.find(({ spec }) => `${spec.group}/${spec.names.kind}` === typeOf(owner))?.spec ??
-        {};
-    // The reference's version might no longer be served, or need a conversion webhook that is down.
-    const stored = versions?.find((one: Record<string, boolean>) => one.storage && one.served);
-    const apiVersion = stored ? `${group}/${stored.name}` : owner.apiVersion;
-    return await find({ ...owner, apiVersion }).catch((error) => {
-      const { message, status } = rejectionOf(error);
-      // Its own owners are unknown, but they are in its namespace or in none.
-      if (
-        leaving.every(({ metadata: { namespace } }) => namespace && namespace !== owner.namespace)
-      ) {
-        return null;
-      }
-      const context = `can't read ${formatReference(owner)}, which owns data`;
-      throw new ApiError({ ...status, message: `${context}: ${message}` });
-    });
+    let failure: ApiError | undefined;
+    for (const apiVersion of versionsOf(owner, definitions)) {
+      const found = await find({ ...owner, apiVersion }).catch(rejectionOf);
+      if (!(found instanceof ApiError)) return found;
+      failure ??= found;
+    }
+    // Its own owners are unknown, but they are in its namespace or in none.
+    if (
+      leaving.every(({ metadata: { namespace } }) => namespace && namespace !== owner.namespace)
+    ) {
+      return null;
+    }
+    const context = `can't read ${formatReference(owner)}, which owns data`;
+    throw new ApiError({ ...failure!.status, message: `${context}: ${failure!.message}` });
   };
+}
+
+/**
+ * The served versions, the likeliest first. Only the one in which an object was last written needs
+ * no conversion webhook, and the upgrade that repairs this webhook must not wait for it.
+ */
+function versionsOf(owner: ObjectReference, definitions: readonly KubeObject[]): readonly string[] {
+  const { group, versions = [] } =
+    definitions.find(({ spec }) => `${spec.group}/${spec.names.kind}` === typeOf(owner))?.spec ??
+      {};
+  const served = (versions as readonly { name: string; served: boolean; storage: boolean }[])
+    .filter((one) => one.served).toSorted((a, b) => Number(b.storage) - Number(a.storage));
+  return served.length === 0 ? [owner.apiVersion] : served.map(({ name }) => `${group}/${name}`);
 }
 
 /** The claim of a pod's `ephemeral` volume is scratch space, which each rollout deletes. */

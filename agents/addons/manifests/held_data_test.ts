@@ -11,6 +11,7 @@ import {
   withMetadata,
 } from "../../../tests/fakes/manifest_objects.ts";
 import type { KubeObject } from "../../api/meta.ts";
+import { customResourceDefinitions } from "../../api/resources.ts";
 import { internalError } from "../../api/status.ts";
 import { findServedKind } from "../../client/find_resource.ts";
 import { createInProcessClient } from "../../client/in_process.ts";
@@ -57,6 +58,17 @@ for (
     assert.deepEqual(await deleted(top, role), ["role"]);
   });
 }
+
+apiTest(
+  "an owner is found in its former storage version while the webhook is down",
+  async (api) => {
+    const { client, deleted, role, top } = await clusterOf(api, {}, WEBHOOK);
+    const [definition] = structuredClone((await client.list(customResourceDefinitions)).items);
+    for (const version of definition.spec.versions) version.storage = !version.storage;
+    await client.update(customResourceDefinitions, definition);
+    assert.deepEqual(await deleted(top, role), ["role"]);
+  },
+);
 
 apiTest("an unreadable owner delays only the removal of objects that can own it", async (api) => {
   const { client, create, deleted, role, top } = await clusterOf(api, {});

@@ -25,6 +25,7 @@ import {
   resourceQuotas,
   secrets,
   serviceAccounts,
+  serviceCidrs,
 } from "../../api/resources.ts";
 import { internalError } from "../../api/status.ts";
 import { CONTENTS, encode } from "../helm/revisions.ts";
@@ -333,6 +334,59 @@ apiTest("a file can define the namespace, kind and fields of its own objects", a
     assert.deepEqual({ ...(await server.find(widget))!.spec }, spec);
   }
 });
+
+const limits = (cpu: string) =>
+  objectOf("v1 LimitRange", "limits", {
+    spec: { limits: [{ type: "Container", default: { cpu } }] },
+  });
+const RESOLVED: Readonly<Record<string, readonly KubeObject[]>> = {
+  "the default limit": [
+    limits("2"),
+    objectOf("v1 Pod", "large", {
+      spec: { containers: [{ name: "main", image: "a", resources: { requests: { cpu: "2" } } }] },
+    }),
+  ],
+  "the label for admin access": [
+    withMetadata(SHOP, { labels: { "resource.kubernetes.io/admin-access": "true" } }),
+    withMetadata(
+      objectOf("resource.k8s.io/v1 ResourceClaim", "all", {
+        spec: {
+          devices: {
+            requests: [{ name: "a", exactly: { deviceClassName: "gpu", adminAccess: true } }],
+          },
+        },
+      }),
+      { namespace: "shop" },
+    ),
+  ],
+  "the range of addresses": [
+    objectOf("networking.k8s.io/v1 ServiceCIDR", "more", { spec: { cidrs: ["10.200.0.0/24"] } }),
+    objectOf("v1 Service", "fixed", { spec: { clusterIP: "10.200.0.9", ports: [{ port: 80 }] } }),
+  ],
+};
+for (const [name, objects] of Object.entries(RESOLVED)) {
+  apiTest(`a file can set ${name} that its own objects need`, async (api) => {
+    const server = new Server(api);
+    await server.write([objectOf("v1 ServiceAccount", "default"), limits("1")]);
+    await server.write(objects);
+    // As their controller does.
+    for (const range of (await server.client.list(serviceCidrs)).items) {
+      const ready = {
+        type: "Ready",
+        status: "True",
+        reason: "Ready",
+        message: "",
+        lastTransitionTime: range.metadata.creationTimestamp,
+      };
+      await server.client.update(serviceCidrs, { ...range, status: { conditions: [ready] } }, {
+        subresource: "status",
+      });
+    }
+    await server.pass(6);
+    assert.deepEqual(await server.problems(), []);
+    assert.equal((await server.existing(objects)).length, 2);
+  });
+}
 
 apiTest("two files get the namespace and the kind that they need from each other", async (api) => {
   const server = new Server(api);
