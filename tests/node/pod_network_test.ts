@@ -4,7 +4,7 @@
  * default route.
  */
 import assert from "node:assert/strict";
-import { nodes } from "../../agents/api/resources.ts";
+import { nodes, serviceCidrs } from "../../agents/api/resources.ts";
 import { systemClock } from "../../agents/machine/clock.ts";
 import { networkHost } from "../../agents/addons/network/host.ts";
 import { MemoryApi } from "../fakes/memory_api.ts";
@@ -46,6 +46,7 @@ systemTest("pods of two nodes reach each other and external machines", NEEDS, as
     // A route of another program, which must not be removed.
     const foreign = `10.99.0.0/16 via ${OUTSIDE} dev eth0`;
     await must([...inside("n1"), "ip", "route", "add", ...foreign.split(" ")]);
+    await api.create(serviceCidrs, { metadata: { name: "a" }, spec: { cidrs: ["10.96.0.0/16"] } });
     const logged: string[] = [];
     const configure = () => ({ log: (_: string, message: string) => void logged.push(message) });
     await startNodes(NODES, { directory, client: api, stops, configure });
@@ -74,6 +75,24 @@ systemTest("pods of two nodes reach each other and external machines", NEEDS, as
       async () => {
         const enter = () => agents.get("n1")!.ask({ kind: "tcp", host: two.pod, port: TCP_PORT });
         await untilPasses(async () => assert.deepEqual(await enter(), [`n2pod ${FIRST_SOURCE}`]));
+      },
+    );
+    await t.step(
+      "the filter leaves a machine's own address in the cluster's ranges open",
+      async () => {
+        const ip = (place: string, words: string) =>
+          must([...inside(place), "ip", ...words.split(" ")]);
+        const enter = (host: string) =>
+          agents.get("outside")!.ask({ kind: "tcp", host, port: TCP_PORT });
+        // The second link of n1, as a VPN would be, and the bridge, which is not on that link.
+        await ip("n1", `link add vpn type veth peer name vpn netns ${nameOf("outside")}`);
+        for (const [place, address] of [["n1", "10.96.7.1"], ["outside", "10.96.7.2"]]) {
+          await ip(place, `addr add ${address}/24 dev vpn`);
+          await ip(place, "link set vpn up");
+        }
+        await ip("outside", `route add ${one.range} via 10.96.7.1`);
+        await untilPasses(async () => assert.deepEqual(await enter("10.96.7.1"), ["n1 10.96.7.2"]));
+        assert.deepEqual(await enter("10.42.1.1"), ["silent"]);
       },
     );
     await t.step(

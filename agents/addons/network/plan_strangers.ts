@@ -50,6 +50,8 @@ export function formatStrangerRules(
   ];
   const addresses = (own.status?.addresses ?? []).map(({ address }) => address);
   const isTunnel = `udp dport ${TUNNEL_PORT} @th,96,24 ${TUNNEL_ID}`;
+  // Another network of the machine, such as a VPN, can overlap the cluster's ranges.
+  const isToLink = "fib daddr . iif type local";
   // A pod's datagram to another node would be masqueraded, and so pass for this node's tunnel.
   return `${sets.join("")}${set("own", addresses)}  chain ${STRANGERS_CHAIN} {
     type filter hook prerouting priority ${PRIORITY};
@@ -58,7 +60,10 @@ export function formatStrangerRules(
     ${ip} daddr != @inside accept
     iifname "balsa*" accept
     iifname "lo" accept
-    ${ip} saddr != @machines ${ip} saddr != @routed-pods ${ip} daddr != @own drop
+    ${ip} saddr @machines accept
+    ${ip} saddr @routed-pods accept
+    ${isToLink} accept
+    ${ip} daddr != @own drop
   }
   chain tunnel {
     iifname "balsa*" ${ip} daddr @machines drop
