@@ -118,15 +118,11 @@ async function measureList(page: Page, pods: number, add: Add): Promise<void> {
       "",
       `!${COUNT}.includes('of') && document.querySelector('[aria-sort]').ariaSort != 'none'`,
     );
-  await repeat(
-    `first rows of ${shown}`,
-    // The page retains the list that was open last.
-    async () => await visit(page, "#/list/services").then(() => shows(page, "ClusterIP")),
-    () => list("", `document.querySelector('${ROWS}')?.textContent.includes('many-')`),
-  );
-  const started = performance.now();
+  // The page retains the list that was open last.
+  const leave = () => visit(page, "#/list/services").then(() => shows(page, "ClusterIP"));
+  const open = () => list("", `document.querySelector('${ROWS}')?.textContent.includes('many-')`);
+  await repeat(`first rows of ${shown}`, leave, open);
   await loaded(page, pods);
-  add(`all rows of ${shown}`, "ms", [performance.now() - started]);
   for (const [name, filter] of [["filter", "many-0-"], ["filter by label", "app%3Dmany-0"]]) {
     await repeat(
       `${name} of ${shown}`,
@@ -142,6 +138,12 @@ async function measureList(page: Page, pods: number, add: Add): Promise<void> {
   const [heap, process] = await memoryOf(page);
   add("memory of the tab", "MB", [process]);
   add("JavaScript heap of the tab", "MB", [heap]);
+  // Last, because the tab keeps the memory of earlier loads for a while.
+  await repeat(`all rows of ${shown}`, () => leave().then(open), async () => {
+    const started = performance.now();
+    await loaded(page, pods);
+    return performance.now() - started;
+  });
 }
 
 /** Loads a list into an empty tab, with the files in the browser's cache from the second run on. */

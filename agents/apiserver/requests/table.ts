@@ -42,6 +42,8 @@ export interface TableParts {
   readonly isBookmark?: boolean;
   /** Also that of the rows' metadata. Default meta.k8s.io/v1. */
   readonly apiVersion?: string | undefined;
+  /** True if the rows omit managedFields. */
+  readonly dropsManagers?: boolean | undefined;
 }
 
 export function tableOf(parts: TableParts): Record<string, unknown> {
@@ -58,7 +60,7 @@ export function tableOf(parts: TableParts): Record<string, unknown> {
 /** One row of the table that `tableOf` makes. */
 export function tableRow(
   object: KubeObject,
-  parts: Pick<TableParts, "resource" | "include" | "nowMillis" | "apiVersion">,
+  parts: Pick<TableParts, "resource" | "include" | "nowMillis" | "apiVersion" | "dropsManagers">,
 ): Record<string, unknown> {
   return rowOf(columnsOf(parts.resource, object.kind), object, parts);
 }
@@ -79,16 +81,18 @@ function definitionOf(column: TableColumn): Record<string, unknown> {
 function rowOf(
   columns: readonly TableColumn[],
   object: KubeObject,
-  parts: Pick<TableParts, "include" | "nowMillis" | "apiVersion" | "isBookmark">,
+  parts: Pick<TableParts, "include" | "nowMillis" | "apiVersion" | "isBookmark" | "dropsManagers">,
 ): Record<string, unknown> {
   const cells = columns.map((column) =>
     parts.isBookmark ? "" : column.cell(object, parts.nowMillis)
   );
   if (parts.include === "None") return { cells };
-  if (parts.include === "Object") return { cells, object };
-  const partial = partialOf(object);
-  partial.apiVersion = parts.apiVersion ?? META_VERSION;
-  return { cells, object: partial };
+  const metadata = parts.dropsManagers
+    ? { ...object.metadata, managedFields: undefined }
+    : object.metadata;
+  if (parts.include === "Object") return { cells, object: { ...object, metadata } };
+  const { apiVersion = META_VERSION } = parts;
+  return { cells, object: { kind: "PartialObjectMetadata", apiVersion, metadata } };
 }
 
 /** An object's metadata alone. */

@@ -10,10 +10,11 @@ export interface ManagedFields {
 /** Controllers write the status all the time; that is not a change of the object. */
 export function lastChange(entries: readonly ManagedFields[] = []): Change | undefined {
   let last: Change | undefined;
-  for (const { manager = "", subresource, time = "" } of entries) {
+  const writers = entries.filter(({ subresource }) => subresource !== "status");
+  for (const { manager = "", time = "" } of writers) {
     const atMillis = Date.parse(time);
-    if (subresource !== "status" && atMillis >= (last?.atMillis ?? 0)) {
-      last = { by: manager, atMillis };
+    if (atMillis >= (last?.atMillis ?? 0)) {
+      last = { by: manager, atMillis, isOnly: writers.length === 1 };
     }
   }
   return last;

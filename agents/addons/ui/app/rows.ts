@@ -17,6 +17,8 @@ export interface Change {
   /** The field manager, such as `kubectl-edit`. */
   readonly by: string;
   readonly atMillis: number;
+  /** True if no other client owns a field. */
+  readonly isOnly: boolean;
 }
 
 export interface Row {

@@ -109,7 +109,7 @@ export class RecordedCluster implements Backend {
       resourceVersion: String(revision),
       ...end < all.length ? { continue: `${revision}-${end}` } : {},
     };
-    if (header("accept") !== TABLE) {
+    if (!header("accept")?.startsWith(TABLE)) {
       return jsonResponse(200, { apiVersion: "v1", metadata, items: objects });
     }
     const parts = { resource, objects, metadata, nowMillis: moment.atMillis, withColumns: true };

@@ -213,3 +213,21 @@ Deno.test("a Table and the metadata in its rows have the requested version", () 
       }
     }
   }));
+
+Deno.test("the rows of a listed Table omit managedFields on request, and nothing else", () =>
+  withApi(async (api) => {
+    const path = "/api/v1/namespaces/default/configmaps";
+    await api.ask("POST", `${path}?fieldManager=me`, {
+      metadata: { name: "one" },
+      data: { a: "1" },
+    });
+    const metadataOf = async (parameter: string) => {
+      const type = accept(`application/json;as=Table;v=v1;g=meta.k8s.io${parameter}`);
+      const query = "?fieldSelector=metadata.name=one";
+      return (await api.ask("GET", path + query, undefined, type)).json.rows[0].object.metadata;
+    };
+    const short = await metadataOf(";drop=metadata.managedFields");
+    const { managedFields, ...rest } = await metadataOf("");
+    assert.equal(managedFields[0].manager, "me");
+    assert.deepEqual(short, rest);
+  }));

@@ -2,7 +2,8 @@
  * Encodes lists in pieces, in every text format: the part before the items, each item,
  * the part after them. Encodes an item only when its piece is read.
  */
-import { encodeUtf8 } from "../../../api/text/utf8.ts";
+import { shortLived } from "../../../../store/base/short_lived.ts";
+import { encodeUtf8, encodeUtf8Into } from "../../../api/text/utf8.ts";
 import defer * as yaml from "../../../api/text/yaml.ts";
 import { prettyJsonOf, yamlItemOf } from "./indented.ts";
 import type { Format } from "./negotiate.ts";
@@ -24,8 +25,8 @@ interface Frame {
   readonly head: Uint8Array;
   readonly tail: Uint8Array;
   /** Between two items. */
-  readonly comma: Uint8Array;
-  readonly encode: (item: unknown) => Uint8Array;
+  readonly comma: string;
+  readonly textOf: (item: unknown) => string;
 }
 
 /**
@@ -37,8 +38,17 @@ export function listChunks<T>(
   items: readonly T[],
   valueOf: (item: T) => unknown,
 ): Iterable<Uint8Array> {
-  const { encode, ...frame } = frameOf(layout, items.length);
-  return framed(frame, items, (item) => encode(valueOf(item)));
+  const { comma, head, tail, textOf } = frameOf(layout, items.length);
+  return {
+    *[Symbol.iterator]() {
+      yield head;
+      for (let i = 0; i < items.length; i++) {
+        const text = (i === 0 ? "" : comma) + textOf(valueOf(items[i]));
+        yield encodeUtf8Into(text, shortLived(text.length));
+      }
+      if (tail !== NOTHING) yield tail;
+    },
+  };
 }
 
 /** A JSON list of items that are already encoded. */
@@ -47,22 +57,15 @@ export function jsonListChunks<T>(
   items: readonly T[],
   bytesOf: (item: T) => Uint8Array,
 ): Iterable<Uint8Array> {
-  return framed(jsonFrame(members, "items"), items, bytesOf);
-}
-
-function framed<T>(
-  { head, comma, tail }: Omit<Frame, "encode">,
-  items: readonly T[],
-  encode: (item: T) => Uint8Array,
-): Iterable<Uint8Array> {
+  const { head, tail } = jsonFrame(members, "items");
   return {
     *[Symbol.iterator]() {
       yield head;
       for (let i = 0; i < items.length; i++) {
-        if (i > 0 && comma !== NOTHING) yield comma;
-        yield encode(items[i]);
+        if (i > 0) yield COMMA;
+        yield bytesOf(items[i]);
       }
-      if (tail !== NOTHING) yield tail;
+      yield tail;
     },
   };
 }
@@ -74,8 +77,8 @@ function frameOf({ format, isPretty, members, field }: ListLayout, length: numbe
     case "yaml":
       return {
         head: encodeUtf8(`${yaml.formatYaml(members)}${field}:${length === 0 ? " []" : ""}\n`),
-        comma: NOTHING,
-        encode: (item) => encodeUtf8(`  ${indent(yamlItemOf(item), "  ")}`),
+        comma: "",
+        textOf: (item) => `  ${indent(yamlItemOf(item), "  ")}`,
         tail: NOTHING,
       };
   }
@@ -84,8 +87,8 @@ function frameOf({ format, isPretty, members, field }: ListLayout, length: numbe
 function jsonFrame(members: ListLayout["members"], field: string): Frame {
   return {
     head: encodeUtf8(`${JSON.stringify(members).slice(0, -1)},${JSON.stringify(field)}:[`),
-    comma: COMMA,
-    encode: (item) => encodeUtf8(JSON.stringify(item)),
+    comma: ",",
+    textOf: (item) => JSON.stringify(item),
     tail: encodeUtf8("]}\n"),
   };
 }
@@ -94,8 +97,8 @@ function prettyFrame(members: ListLayout["members"], field: string, length: numb
   const before = JSON.stringify(members, null, 2).slice(0, -"\n}".length);
   return {
     head: encodeUtf8(`${before},\n  ${JSON.stringify(field)}: [`),
-    comma: COMMA,
-    encode: (item) => encodeUtf8(`\n    ${indent(prettyJsonOf(item), "    ")}`),
+    comma: ",",
+    textOf: (item) => `\n    ${indent(prettyJsonOf(item), "    ")}`,
     tail: encodeUtf8(length === 0 ? "]\n}\n" : "\n  ]\n}\n"),
   };
 }

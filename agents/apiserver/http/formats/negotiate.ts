@@ -15,6 +15,8 @@ export interface Representation {
   readonly shape: Shape;
   /** The apiVersion of a Table, if it is not meta.k8s.io/v1. */
   readonly tableVersion?: string;
+  /** True if the rows of a listed Table omit managedFields, which are most of their bytes. */
+  readonly dropsManagers?: boolean;
 }
 
 export const MEDIA_TYPES: Readonly<Record<Format, string>> = {
@@ -114,7 +116,11 @@ function choose(
     if (values.get("g") !== "meta.k8s.io") continue;
     const shape = shapes.find((one) => KINDS[one] === as);
     if (shape === undefined || shape === "table" && format === "protobuf") continue;
-    if (values.get("v") === "v1") return { format, shape };
+    if (values.get("v") === "v1") {
+      // KEP-5958. A server may ignore the parameter.
+      const dropsManagers = values.get("drop") === "metadata.managedFields";
+      return dropsManagers ? { format, shape, dropsManagers } : { format, shape };
+    }
     if (values.get("v") === "v1beta1" && shape === "table") {
       return { format, shape, tableVersion: "meta.k8s.io/v1beta1" };
     }

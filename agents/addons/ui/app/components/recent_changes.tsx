@@ -66,14 +66,16 @@ export function RecentChanges({ deployed }: { readonly deployed: readonly Follow
       <h2>Recent changes</h2>
       <table>
         <tbody>
-          {changes.map(({ atMillis, by, resource, row: { created, name, namespace, uid } }) => (
+          {changes.map((
+            { atMillis, by, isOnly, resource, row: { created, name, namespace, uid } },
+          ) => (
             <tr key={uid}>
               <td class="age">{formatAge(atMillis, nowMillis)}</td>
               <td>
                 <small>{resource.kind}</small>{" "}
                 <a href={linkTo("object", [idOf(resource), namespace, name])}>{namespace}/{name}</a>
                 {" "}
-                {atMillis - created > CREATION_MILLIS ? "changed" : "created"} by {by}
+                {isOnly && atMillis - created <= CREATION_MILLIS ? "created" : "changed"} by {by}
               </td>
             </tr>
           ))}

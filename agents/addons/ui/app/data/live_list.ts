@@ -9,7 +9,7 @@ import { type ApiResource, idOf } from "./discovery.ts";
 import { type ExactTimes, exactTimesOf, withoutAgo } from "../exact_times.ts";
 import { timeOfAge } from "../formats.ts";
 import { lastChange, type ManagedFields } from "../last_change.ts";
-import { TABLE } from "./media_types.ts";
+import { SHORT_TABLE, TABLE } from "./media_types.ts";
 import { listPath } from "./paths.ts";
 import { type Row, RowView } from "../rows.ts";
 import { RequestProblem, type Session } from "./session.ts";
@@ -262,7 +262,7 @@ export class LiveList {
     let isSized = this.#source.isSized === true;
     const read = (page: Readonly<Record<string, string | number>>): Promise<Table> =>
       this.#session.json(this.#path({ ...page, includeObject: this.#included(isSized) }), {
-        accept: TABLE,
+        accept: this.#source.withChanges ? TABLE : SHORT_TABLE,
         signal,
       });
     let table = await read({ limit: FIRST_PAGE, ...exactly(this.#source.at) });

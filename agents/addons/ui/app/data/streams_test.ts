@@ -68,6 +68,7 @@ Deno.test("the last change of an object is not one of its status", () => {
     { manager: "controller", time: "1970-01-01T00:00:03Z", subresource: "status" },
     { manager: "timeless" },
   ];
-  assert.deepEqual(lastChange(entries), { by: "kubectl", atMillis: 2_000 });
+  assert.deepEqual(lastChange(entries), { by: "kubectl", atMillis: 2_000, isOnly: false });
+  assert.equal(lastChange(entries.filter(({ manager }) => manager === "kubectl"))!.isOnly, true);
   assert.equal(lastChange(), undefined);
 });
