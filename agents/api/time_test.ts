@@ -43,6 +43,8 @@ Deno.test("times: rejects text that is not an RFC 3339 time", () => {
       "2021-02-99T00:00:00Z",
       "2021-02-01T00:00:00.Z",
       "2020-01-01T24:00:00Z",
+      "2020-01-01T00:00:00+25:00",
+      "2020-01-01T00:00:00-01:61",
     ]
   ) {
     assert.equal(parseTime(text), null, text);

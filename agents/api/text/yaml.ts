@@ -284,8 +284,8 @@ function bracketDepth(text: string): number {
  */
 // deno-lint-ignore no-control-regex
 const SPECIAL = /[\0-\x08\x0b-\x1f\x7f-\x9f\u2028\u2029\ufeff\ufffe\uffff]/g;
-/** In a block scalar, a leading tab would be parsed as indentation. */
-const TAB_FIRST = /^ *\t/m;
+/** In a block scalar, a leading tab, and spaces without any text, would be parsed as indentation. */
+const LIKE_INDENTATION = /(^|\n) *\t|^\n* [ \n]*$/;
 
 /**
  * Formats a JSON value so that all YAML parsers, old or new, read the same value. Repeated values
@@ -298,7 +298,7 @@ export function formatYaml(value: unknown): string {
       if (typeof node.value !== "string") return;
       const text = node.value.toWellFormed();
       node.value = text;
-      if (isMistakable(text) || text.search(SPECIAL) >= 0 || TAB_FIRST.test(text)) {
+      if (isMistakable(text) || text.search(SPECIAL) >= 0 || LIKE_INDENTATION.test(text)) {
         node.type = Scalar.QUOTE_DOUBLE;
       }
     },

@@ -156,6 +156,7 @@ Deno.test("YAML: quotes strings that would parse as another type", () => {
     assert.equal(formatYaml({ a: text }), `a: ${text}\n`);
   }
   assert.equal(formatYaml({ no: "x\u2028y\ufeff" }), '"no": "x\\u2028y\\ufeff"\n');
+  for (const a of [" \n", "\n \n", "a\n\tb"]) assert.deepEqual(read(formatYaml({ a })), { a });
   const shared = { b: 1 };
   assert.equal(formatYaml({ a: shared, c: shared }), "a:\n  b: 1\nc:\n  b: 1\n");
 });
