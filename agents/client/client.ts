@@ -25,7 +25,7 @@ export interface ObjectName {
 }
 
 export interface ResponseUse {
-  /** True if the caller needs only success or failure; the result can then be undecoded bytes. */
+  /** True if the caller needs only success or failure; the result can then be null or bytes. */
   readonly isResultUnread?: boolean;
 }
 

@@ -114,6 +114,7 @@ class HttpsClient implements Client {
       path: pathOf(resource, place, writeQuery(query)),
       body: typed(resource, object),
       accept: isResultUnread ? PROTOBUF_OR_JSON : undefined,
+      isResultUnread,
     });
   }
 
@@ -143,6 +144,7 @@ class HttpsClient implements Client {
       body: patch.body,
       mediaType: patch.type,
       accept: isResultUnread ? PROTOBUF_OR_JSON : undefined,
+      isResultUnread,
     });
   }
 
@@ -217,21 +219,17 @@ class HttpsClient implements Client {
   }
 
   /** Binds one pod through its subresource `binding`. */
-  async #bind({ namespace, name, uid, nodeName, annotations }: Binding): Promise<void> {
-    await this.#transport.send({
+  #bind({ namespace, name, uid, nodeName, annotations }: Binding): Promise<unknown> {
+    return this.#transport.send({
       method: "POST",
       path: pathOf(pods, { namespace, name, subresource: "binding" }),
       body: {
         apiVersion: "v1",
         kind: "Binding",
-        metadata: {
-          namespace,
-          name,
-          ...(uid !== undefined && { uid }),
-          ...(annotations && { annotations }),
-        },
+        metadata: { namespace, name, uid, annotations },
         target: { apiVersion: "v1", kind: "Node", name: nodeName },
       },
+      isResultUnread: true,
     });
   }
 }
@@ -242,18 +240,18 @@ class HttpsClient implements Client {
  */
 export function pathOf(resource: Resource, place: Place, query: Query = {}): string {
   const { group, version, plural, namespaced } = resource;
-  const parts = group === "" ? ["", "api", version] : ["", "apis", group, version];
-  if (namespaced && place.namespace) {
-    parts.push("namespaces", encodeURIComponent(place.namespace));
+  let path = group === "" ? `/api/${version}` : `/apis/${group}/${version}`;
+  if (namespaced && place.namespace) path += `/namespaces/${encodeURIComponent(place.namespace)}`;
+  if (plural) path += `/${plural}`;
+  if (place.name) path += `/${encodeURIComponent(place.name)}`;
+  if (place.subresource) path += `/${place.subresource}`;
+  let separator = "?";
+  for (const key in query) {
+    if (query[key] === undefined) continue;
+    path += `${separator}${key}=${encodeURIComponent(String(query[key]))}`;
+    separator = "&";
   }
-  if (plural) parts.push(plural);
-  if (place.name) parts.push(encodeURIComponent(place.name));
-  if (place.subresource) parts.push(place.subresource);
-  const pairs: string[] = [];
-  for (const [key, value] of Object.entries(query)) {
-    if (value !== undefined) pairs.push(`${key}=${encodeURIComponent(String(value))}`);
-  }
-  return parts.join("/") + (pairs.length === 0 ? "" : `?${pairs.join("&")}`);
+  return path;
 }
 
 function writeQuery(options: { dryRun?: boolean; [name: string]: unknown }): Query {

@@ -18,7 +18,7 @@ import type { KubeObject } from "../../api/meta.ts";
 import { ApiError } from "../../api/status.ts";
 import { type Cancel, systemClock } from "../../machine/clock.ts";
 import { WatchPipe } from "../watch_pipe.ts";
-import { BodyText, encodeBody, EventLines, unreachable } from "./response.ts";
+import { BodyText, encodeBody, EventLines, isSuccess, unreachable } from "./response.ts";
 import type { Credentials } from "./credentials.ts";
 import { dialTls } from "./dial.ts";
 import { RequestHeads } from "./request_heads.ts";
@@ -54,6 +54,8 @@ const SYSTEM_TIME: TransportTime = {
 
 /** Refused: the server has certainly not processed it. */
 type Outcome = { readonly kind: "answer"; readonly value: unknown } | { readonly kind: "refused" };
+
+const UNREAD: Outcome = { kind: "answer", value: null };
 
 export class Http2Transport implements Transport {
   readonly #options: TransportOptions;
@@ -254,15 +256,17 @@ export class Http2Transport implements Transport {
         if (outcome instanceof ApiError) reject(outcome);
         else resolve(outcome);
       };
+      const isUnread = () => request.isResultUnread && isSuccess(stream.headers.status);
       stream.listen({
         onData: (bytes) => {
-          text.push(bytes);
+          if (!isUnread()) text.push(bytes);
           if (!request.isPatient) return;
           const stopEarlier = stopTimer;
           stopTimer = this.#timeouts.add(this.#timeoutMillis, expire);
           stopEarlier();
         },
         onEnd: () => {
+          if (isUnread()) return finish(UNREAD);
           const { headers } = stream;
           const value = request.isPatient
             ? text.parse(headers.status, (name) => headers.get(name))

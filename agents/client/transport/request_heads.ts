@@ -46,10 +46,10 @@ export class RequestHeads {
     const out = this.#scratch;
     out.length = 0;
     out.append(known(this.#methods, ":method", method));
-    appendStateless(out, [":path", this.#prefix + path]);
+    appendStateless(out, ":path", this.#prefix + path);
     out.append(this.#shared);
     if (!this.#hasAccept) out.append(known(this.#accepts, "accept", accept ?? "application/json"));
-    if (acceptsGzip) appendStateless(out, ["accept-encoding", "gzip"]);
+    if (acceptsGzip) appendStateless(out, "accept-encoding", "gzip");
     if (body !== undefined) out.append(known(this.#types, "content-type", mediaType));
     return out.copy();
   }

@@ -105,11 +105,14 @@ function readEvent<T extends KubeObject>(line: string): WatchEvent<T> {
   }
 }
 
+export function isSuccess(code: number): boolean {
+  return code >= 200 && code < 300;
+}
+
 /** @returns the object in a response, the bytes of its protobuf, or the error that it reports */
 function parseResponse(code: number, bytes: Uint8Array): unknown | ApiError {
-  const isSuccess = code >= 200 && code < 300;
   if (hasMagic(bytes)) {
-    if (isSuccess) return bytes;
+    if (isSuccess(code)) return bytes;
     const read = decodeObject(bytes);
     return errorOf(code, read.kind === "ok" ? read.value : null, "");
   }
@@ -118,7 +121,7 @@ function parseResponse(code: number, bytes: Uint8Array): unknown | ApiError {
   const text = decoder.decode(bytes);
   try {
     const response = parseExactJson(text);
-    return isSuccess ? response : errorOf(code, response, text);
+    return isSuccess(code) ? response : errorOf(code, response, text);
   } catch {
     return unreadable(code, text);
   }

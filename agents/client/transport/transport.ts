@@ -60,6 +60,8 @@ export interface TransportRequest {
   readonly acceptsGzip?: boolean;
   /** True = the time limit starts again with each piece of the response. */
   readonly isPatient?: boolean;
+  /** True = the body of a success can be discarded; `send` then returns null. */
+  readonly isResultUnread?: boolean;
 }
 
 /** Decodes the body of one watch. */

@@ -343,12 +343,12 @@ function writeInteger(
 }
 
 const stateless = new HpackEncoder({ tableBytes: 0 });
+/** Huffman's code would save a few bytes of a path, and cost both sides time for each request. */
+const uncoded = new HpackEncoder({ tableBytes: 0, huffman: false });
 
-/** Appends fields in a form that is valid on any connection at any time. */
-export function appendStateless(out: OutputBuffer, fields: readonly string[]): void {
-  for (let i = 0; i < fields.length; i += 2) {
-    stateless.field(out, fields[i], fields[i + 1], "plain");
-  }
+/** Appends a field of one message, in a form that is valid on any connection at any time. */
+export function appendStateless(out: OutputBuffer, name: string, value: string): void {
+  uncoded.field(out, name, value, "plain");
 }
 
 const scratch = new OutputBuffer(1024);
@@ -356,6 +356,8 @@ const scratch = new OutputBuffer(1024);
 /** @returns a block for these fields that is valid on any connection at any time */
 export function encodeStateless(fields: readonly string[]): Uint8Array<ArrayBuffer> {
   scratch.length = 0;
-  appendStateless(scratch, fields);
+  for (let i = 0; i < fields.length; i += 2) {
+    stateless.field(scratch, fields[i], fields[i + 1], "plain");
+  }
   return scratch.copy();
 }
