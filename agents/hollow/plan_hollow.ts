@@ -2,6 +2,7 @@
  * PURE. The Node object and Lease of a simulated node.
  * Source: the kubelet's node status and lease (v1.36).
  */
+import { unmanaged } from "../api/patch/apply/apply.ts";
 import type { Stage } from "./stages/stage.ts";
 import type { UsageRule } from "./usage_rules.ts";
 import type { KubeObject } from "../api/meta.ts";
@@ -302,7 +303,8 @@ export function hollowLease(
   const leaseDurationSeconds = Math.max(LEASE_SECONDS, renewals);
   const owner = { apiVersion: "v1", kind: "Node", name, uid: node.metadata.uid! };
   const spec = { holderIdentity: name, leaseDurationSeconds, renewTime };
-  if (old !== undefined) return { ...old, spec: { ...old.spec, ...spec } };
+  // The server keeps the managers, and need not copy and compare them.
+  if (old !== undefined) return { ...unmanaged(old), spec: { ...old.spec, ...spec } };
   return {
     apiVersion: "coordination.k8s.io/v1",
     kind: "Lease",

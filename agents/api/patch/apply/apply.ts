@@ -221,10 +221,10 @@ export function withoutManagers(object: KubeObject): Json {
 }
 
 /**
- * The same for a comparison, where an undefined member equals an absent one; takes a fifth of the
- * time.
+ * The same for a comparison or an encoding, where an undefined member equals an absent one; takes a
+ * fifth of the time.
  */
-function unmanaged(object: KubeObject): Json {
+export function unmanaged(object: KubeObject): KubeObject {
   return { ...object, metadata: { ...object.metadata, managedFields: undefined } };
 }
 

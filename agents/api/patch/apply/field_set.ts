@@ -141,16 +141,18 @@ function textOf(set: FieldSet): string {
   return set.children.size === 0 ? "{}" : (set as Branch).text;
 }
 
-/** Fields of either set. */
+/** Fields of either set. @returns the first set itself if it gains nothing */
 export function union(a: FieldSet, b: FieldSet): FieldSet {
   if (a === b || isEmptySet(b)) return a;
   if (isEmptySet(a)) return b;
-  const children = copyOf(a.children);
+  let children: Map<string, FieldSet> | null = null;
   for (const [element, right] of b.children) {
-    const left = children.get(element);
-    children.set(element, left === undefined ? right : union(left, right));
+    const left = a.children.get(element);
+    const both = left === undefined ? right : union(left, right);
+    if (both !== left) (children ??= copyOf(a.children)).set(element, both);
   }
-  return fieldNode(a.owned || b.owned, children);
+  const owned = a.owned || b.owned;
+  return children === null && owned === a.owned ? a : fieldNode(owned, children ?? a.children);
 }
 
 /** The constructor of Map takes three times as long. */
