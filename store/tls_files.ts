@@ -4,8 +4,10 @@
  * use.
  * Source: etcd reads its files at each handshake; polling once per second has the same effect.
  */
-import { readFileSync, statSync } from "node:fs";
+import { readFileSync } from "node:fs";
 import type { TlsFiles } from "./member/config.ts";
+import { decodeText } from "./base/files/decode_text.ts";
+import { followFiles } from "./base/files/followed_file.ts";
 import { isKeyOf, parseCertificate, selectPem } from "./base/tls/pem.ts";
 import { reasonOf } from "./platform_error.ts";
 import type { Log, Timer } from "./interfaces.ts";
@@ -19,13 +21,16 @@ export interface TlsContents {
   readonly ca?: string;
 }
 
-/** Errors: throws an error that names the file and its problem. */
-export function readTlsFiles(files: TlsFiles): TlsContents {
+/**
+ * @param read returns the text of a file
+ * Errors: throws an error that names the file and its problem.
+ */
+export function readTlsFiles(files: TlsFiles, read = readPem): TlsContents {
   const { certFile, keyFile, trustedCaFile } = files;
   const contents = {
-    ...(certFile === "" ? {} : { cert: selectPem(readPem(certFile), "certificate") }),
-    ...(keyFile === "" ? {} : { key: selectPem(readPem(keyFile), "private key") }),
-    ...(trustedCaFile === "" ? {} : { ca: selectPem(readPem(trustedCaFile), "certificate") }),
+    ...(certFile === "" ? {} : { cert: selectPem(read(certFile), "certificate") }),
+    ...(keyFile === "" ? {} : { key: selectPem(read(keyFile), "private key") }),
+    ...(trustedCaFile === "" ? {} : { ca: selectPem(read(trustedCaFile), "certificate") }),
   };
   const { cert, key, ca } = contents;
   if (cert !== undefined) parse(certFile, "certificate", () => parseCertificate(cert));
@@ -39,7 +44,9 @@ export function readTlsFiles(files: TlsFiles): TlsContents {
 
 function readPem(path: string): string {
   try {
-    return new TextDecoder("utf-8", { fatal: true }).decode(readFileSync(path));
+    const decoded = decodeText(readFileSync(path));
+    if (decoded.kind === "malformed") throw new Error(decoded.message);
+    return decoded.text;
   } catch (error) {
     throw new Error(`can't read ${path}: ${reasonOf(error)}`, { cause: error });
   }
@@ -54,7 +61,7 @@ function parse<T>(path: string, what: string, read: () => T): T {
 }
 
 /**
- * Calls `use` whenever the files hold something new that is good.
+ * Calls `use` whenever the files have changed, and are complete and valid.
  * @returns a function that stops it
  */
 export function watchTlsFiles(
@@ -62,42 +69,16 @@ export function watchTlsFiles(
   deps: { readonly timer: Timer; readonly log: Log },
   use: (contents: TlsContents) => void,
 ): () => void {
-  let seen = marksOf(files);
-  let last = seen;
-  let failed = "";
-  return deps.timer.every(POLL_MILLIS, () => {
-    const marks = marksOf(files);
-    // Until the marks are the same twice, a program may still be writing.
-    const isComplete = marks === last;
-    last = marks;
-    if (marks === seen || !isComplete) return;
-    try {
-      use(readTlsFiles(files));
-      seen = marks;
-      failed = "";
+  const paths = [files.certFile, files.keyFile, files.trustedCaFile].filter((path) => path !== "");
+  return followFiles(paths, paths.map(readPem), {
+    every: (check) => deps.timer.every(POLL_MILLIS, check),
+    use(texts) {
+      use(readTlsFiles(files, (path) => texts[paths.indexOf(path)]));
       deps.log("info", "reloaded certificate files", { file: files.certFile });
-    } catch (error) {
-      // A rotation writes the files one after another; the marks change again after each.
-      const detail = String(error);
-      if (detail !== failed) {
-        deps.log("warn", "can't reload certificate files; the previous ones stay in use", {
-          detail,
-        });
-      }
-      failed = detail;
-    }
+    },
+    fail(detail, isRepeated) {
+      if (isRepeated) return;
+      deps.log("warn", "can't reload certificate files; the previous ones stay in use", { detail });
+    },
   });
-}
-
-/** A fingerprint that changes with the files and doesn't require reading them. */
-function marksOf({ certFile, keyFile, trustedCaFile }: TlsFiles): string {
-  return [certFile, keyFile, trustedCaFile].map((path) => {
-    if (path === "") return "";
-    try {
-      const { mtimeMs, size, ino } = statSync(path);
-      return `${mtimeMs}/${size}/${ino}`;
-    } catch {
-      return "gone";
-    }
-  }).join();
 }

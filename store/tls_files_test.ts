@@ -2,6 +2,7 @@
 import assert from "node:assert/strict";
 import { join } from "node:path";
 import { issueCertificate, makeAuthority } from "../agents/pki/certificates.ts";
+import { writeComplete } from "../tests/support/complete_file.ts";
 import { type TlsContents, watchTlsFiles } from "./tls_files.ts";
 
 const [nowMillis, lifetimeMillis] = [Date.now(), 3_600_000];
@@ -29,9 +30,9 @@ Deno.test("a rotation counts once its files are complete; what fails is logged o
   write(trustedCaFile, first.cert);
   const used: TlsContents[] = [];
   const logged: string[] = [];
-  let tick = () => {};
+  let tick = () => Promise.resolve();
   const timer = {
-    every(_: number, callback: () => void) {
+    every(_: number, callback: () => Promise<void>) {
       tick = callback;
       return () => {};
     },
@@ -42,22 +43,22 @@ Deno.test("a rotation counts once its files are complete; what fails is logged o
 
   // The second certificate of the bundle arrives after the poll that sees the first one.
   write(trustedCaFile, second.cert);
-  tick();
+  const poll = tick();
+  await new Promise((resolve) => setTimeout(resolve, 300));
   write(trustedCaFile, second.cert + third.cert);
-  tick();
   assert.equal(used.length, 0);
-  tick();
+  await poll;
   assert.deepEqual(used.map(({ ca }) => ca), [second.cert + third.cert]);
 
-  write(certFile, "");
-  for (let i = 0; i < 3; i++) tick();
+  writeComplete(certFile, "");
+  for (let i = 0; i < 3; i++) await tick();
+  writeComplete(certFile, second.cert);
   Deno.removeSync(keyFile);
-  for (let i = 0; i < 3; i++) tick();
+  for (let i = 0; i < 3; i++) await tick();
   assert.equal(used.length, 1);
   assert.deepEqual(logged, ["info", "warn", "warn"]);
-  write(certFile, second.cert);
-  write(keyFile, second.key);
-  for (let i = 0; i < 2; i++) tick();
+  writeComplete(keyFile, second.key);
+  await tick();
   assert.equal(used.at(-1)?.cert, second.cert);
   await Deno.remove(directory, { recursive: true });
 });

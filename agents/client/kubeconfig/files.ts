@@ -4,8 +4,8 @@
  * Source: client-go's transport/token_source.go, cert_rotation.go and ca_rotation.go (v1.36).
  */
 import { isKeyOf, parseCertificate, selectPem } from "../../../store/base/tls/pem.ts";
-import { readFollowed } from "../../../store/base/files/followed_file.ts";
-import { readTextFile, TextFileError } from "../../../store/base/files/text_file.ts";
+import { followText } from "../../../store/base/files/followed_file.ts";
+import { TextFileError } from "../../../store/base/files/text_file.ts";
 import type { Credentials, CredentialSource } from "../transport/credentials.ts";
 import { bearer } from "../transport/credentials.ts";
 import { KubeconfigError } from "./document.ts";
@@ -22,21 +22,14 @@ export interface CredentialFiles {
 }
 
 export class FileCredentials implements CredentialSource {
-  readonly #files: CredentialFiles;
-  readonly #fixed: Credentials;
+  readonly #read: () => Promise<Credentials>;
   readonly #now: () => number;
   #known: Credentials;
   #readAt: number;
   #reading: Promise<Credentials> | null = null;
 
-  private constructor(
-    files: CredentialFiles,
-    fixed: Credentials,
-    known: Credentials,
-    now: () => number,
-  ) {
-    this.#files = files;
-    this.#fixed = fixed;
+  private constructor(read: () => Promise<Credentials>, known: Credentials, now: () => number) {
+    this.#read = read;
     this.#known = known;
     this.#now = now;
     this.#readAt = now();
@@ -51,7 +44,11 @@ export class FileCredentials implements CredentialSource {
     fixed: Credentials,
     now = () => performance.now(),
   ): Promise<FileCredentials> {
-    return new FileCredentials(files, fixed, await readFiles(files, fixed), now);
+    const readers = [files.token, files.certificate, files.privateKey, files.ca]
+      .map((path) => path === undefined ? null : followText(path));
+    const read = async () =>
+      parseFiles(files, fixed, await Promise.all(readers.map((reader) => reader?.())));
+    return new FileCredentials(read, await read(), now);
   }
 
   current(): Credentials | Promise<Credentials> {
@@ -61,7 +58,7 @@ export class FileCredentials implements CredentialSource {
 
   async #reread(): Promise<Credentials> {
     try {
-      const read = await readFiles(this.#files, this.#fixed, readFollowed);
+      const read = await this.#read();
       // Unchanged credentials are returned as the same object, which makes comparing them cheap.
       if (JSON.stringify(read) !== JSON.stringify(this.#known)) this.#known = read;
     } catch (error) {
@@ -74,16 +71,11 @@ export class FileCredentials implements CredentialSource {
   }
 }
 
-async function readFiles(
+function parseFiles(
   files: CredentialFiles,
   fixed: Credentials,
-  read: (path: string) => Promise<string> = readTextFile,
-): Promise<Credentials> {
-  const [token, certificate, privateKey, ca] = await Promise.all(
-    [files.token, files.certificate, files.privateKey, files.ca].map((path) =>
-      path === undefined ? undefined : read(path)
-    ),
-  );
+  [token, certificate, privateKey, ca]: readonly (string | undefined)[],
+): Credentials {
   if (token?.trim() === "") throw new KubeconfigError(`${files.token} contains no token`);
   const found = {
     ...fixed,

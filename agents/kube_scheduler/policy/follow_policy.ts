@@ -178,7 +178,7 @@ export class FollowedPolicy implements ClusterPolicy {
   async #check(clock: Clock): Promise<void> {
     const { path, log } = this.#options;
     try {
-      const text = await readFollowed(path, this.#text, { mayBeEmpty: true });
+      const text = await readFollowed(path, this.#text, { emptyMillis: 0 });
       if (text !== this.#text && !this.#isStopped) {
         this.#text = text;
         const loaded = await load({ path, text }, this.#watch(text, clock));

@@ -98,7 +98,7 @@ export async function readKubeconfigFile(
 /** Programs that take no lock can leave the file empty for a moment while they write it. */
 async function readComplete(path: string): Promise<string> {
   const text = await readTextFile(path);
-  return text.trim() === "" ? await readFollowed(path, null, { mayBeEmpty: true }) : text;
+  return text.trim() === "" ? await readFollowed(path, null, { emptyMillis: 0 }) : text;
 }
 
 /**

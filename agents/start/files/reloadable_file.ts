@@ -1,8 +1,7 @@
 /** A configuration file that is reloaded when it changes; a bad one is logged, and changes nothing. */
 import type { Reloadable } from "../../apiserver/mod.ts";
-import { readFollowed } from "../../../store/base/files/followed_file.ts";
-import type { TextFileError } from "../../../store/base/files/text_file.ts";
-import { type Log, logOnce } from "../../machine/log.ts";
+import { followFiles } from "../../../store/base/files/followed_file.ts";
+import type { Log } from "../../machine/log.ts";
 import { formatLabels, formatMetric } from "../../runtime/metrics/metrics_text.ts";
 import { readNamed } from "../../machine/named_file.ts";
 
@@ -45,53 +44,40 @@ export class ReloadCounters {
 
 const CHECK_MILLIS = 10_000;
 
+interface ReloadableFile {
+  readonly flag: string;
+  readonly path: string;
+  /** Name of the configuration, for metrics. */
+  readonly name: string;
+  /** As for `readFollowed`. */
+  readonly emptyMillis?: number;
+}
+
 /**
  * Reads a configuration file, and reloads it when it changes.
- * @param file.name name of the configuration, for metrics
  * @param parse rejects with StartupError if the text is invalid
  * Errors: rejects with StartupError, which contains the flag and the file.
  */
 export async function readReloadable<T>(
-  { flag, path, name }: { readonly flag: string; readonly path: string; readonly name: string },
+  { emptyMillis, flag, path, name }: ReloadableFile,
   parse: (text: string) => T | Promise<T>,
   { every, log, counters }: ReloadDeps,
 ): Promise<Reloadable<T>> {
-  let last = await readNamed(flag, path);
-  const initial = await parse(last);
-  const complain = logOnce((reason) =>
-    log("error", `failed to reload ${flag}; the previous version stays in effect`, { reason })
-  );
-  const fail = (reason: string) => {
-    counters.count(name, "failure");
-    complain(reason);
-  };
-  const check = async (apply: (next: T) => void | Promise<void>) => {
-    let text = "";
-    try {
-      text = await readFollowed(path, last);
-    } catch (error) {
-      return fail((error as TextFileError).message);
-    }
-    if (text === last) return;
-    try {
-      await apply(await parse(text));
-      // Failed reloads are retried with the same text: a server in it can be temporarily
-      // unavailable.
-      last = text;
-      complain(null);
-      counters.count(name, "success");
-      log("info", `reloaded ${flag}`, { path });
-    } catch (error) {
-      fail((error as Error).message);
-    }
-  };
-  const onReload: Reloadable<T>["onReload"] = (apply) => {
-    let isChecking = false;
-    return every(CHECK_MILLIS, () => {
-      if (isChecking) return;
-      isChecking = true;
-      void check(apply).finally(() => isChecking = false);
+  const text = await readNamed(flag, path);
+  const onReload: Reloadable<T>["onReload"] = (apply) =>
+    followFiles([path], [text], {
+      emptyMillis,
+      every: (check) => every(CHECK_MILLIS, check),
+      async use([next]) {
+        await apply(await parse(next));
+        counters.count(name, "success");
+        log("info", `reloaded ${flag}`, { path });
+      },
+      fail(reason, isRepeated) {
+        counters.count(name, "failure");
+        if (isRepeated) return;
+        log("error", `failed to reload ${flag}; the previous version stays in effect`, { reason });
+      },
     });
-  };
-  return { initial, onReload };
+  return { initial: await parse(text), onReload };
 }

@@ -1,13 +1,14 @@
 /**
  * Reloads the file of static tokens, so that one can be revoked without a restart. While the file
- * is missing, empty, malformed or being written, the last tokens stay valid, and the log has the
- * reason.
+ * is missing, malformed or being written, the last tokens stay valid, and the log has the reason.
  */
 import { StartupError } from "../../machine/startup_error.ts";
 import { readReloadable, ReloadCounters, type ReloadDeps } from "./reloadable_file.ts";
 import { parseTokenFile, type TokenEntry } from "./token_file.ts";
 
 const FLAG = "--token-auth-file";
+/** A shell empties the target of `>` long before it fills it; after this time, no tokens are left. */
+const EMPTY_MILLIS = 60_000;
 
 /**
  * @returns `tokens` gives the same array until the file changes
@@ -28,7 +29,8 @@ export async function watchTokenFile(
   };
   // kube-apiserver has no metric for this file.
   const deps = { every, log, counters: new ReloadCounters() };
-  const file = await readReloadable({ flag: FLAG, path, name: "tokens" }, parse, deps);
+  const source = { flag: FLAG, path, name: "tokens", emptyMillis: EMPTY_MILLIS };
+  const file = await readReloadable(source, parse, deps);
   let tokens = file.initial;
   return { tokens: () => tokens, stop: file.onReload((next) => void (tokens = next)) };
 }

@@ -4,6 +4,12 @@ import { until } from "../../../tests/until.ts";
 import { watchTokenFile } from "./token_file_watch.ts";
 import { writeComplete } from "../../../tests/support/complete_file.ts";
 
+const writtenBefore = (seconds: number) => (path: string, text: string): void => {
+  const time = new Date(Date.now() - 1000 * seconds);
+  Deno.writeTextFileSync(path, text);
+  Deno.utimeSync(path, time, time);
+};
+
 Deno.test("tokens are added and removed with the file, and kept while it is invalid", async () => {
   const path = await Deno.makeTempFile();
   const said: string[] = [];
@@ -27,7 +33,7 @@ Deno.test("tokens are added and removed with the file, and kept while it is inva
   assert.deepEqual(await after("one,ann,1\ntwo,bob,2\n"), ["ann", "bob"]);
   assert.deepEqual(await after("sesame"), ["ann", "bob"]);
   assert.deepEqual(await after("two,bob,2\n"), ["bob"]);
-  assert.deepEqual(await after(""), ["bob"]);
+  assert.deepEqual(await after("", writtenBefore(20)), ["bob"]);
   assert.deepEqual(await after(null), ["bob"]);
   assert.match(said.join("\n"), /line 1 is not token.*the file is empty.*no such file/s);
   const timer = setTimeout(() => Deno.writeTextFileSync(path, "one,ann,1\ntwo,bob,2\n"), 300);
@@ -39,6 +45,8 @@ Deno.test("tokens are added and removed with the file, and kept while it is inva
   clearTimeout(timer);
   assert.equal(said.filter((line) => line.startsWith("failed to reload")).length, 3);
   assert.deepEqual(await after("# nobody\n"), []);
+  assert.deepEqual(await after("two,bob,2\n"), ["bob"]);
+  assert.deepEqual(await after("", writtenBefore(61)), [], "its last line was deleted");
   assert(!said.join().includes("sesame"));
   watch.stop();
 });

@@ -40,6 +40,18 @@ Deno.test("a file dated in the future is complete when it stops changing", () =>
     assert.equal(await readFollowed(path, "zero"), "one");
   }));
 
+Deno.test("a file without a time is complete only when it stops changing", () =>
+  withFile(async (path) => {
+    const write = (text: string) => {
+      Deno.writeTextFileSync(path, text);
+      Deno.utimeSync(path, 0, 0);
+    };
+    write("one");
+    const timer = setTimeout(() => write("one, two"), 300);
+    assert.equal(await readFollowed(path, "zero"), "one, two");
+    clearTimeout(timer);
+  }));
+
 Deno.test("the first read returns the current text, later ones wait until it is complete", () =>
   withFile(async (path) => {
     const read = followText(path);

@@ -24,19 +24,21 @@ export function seeText(last: SeenText | null, version: string, nowMillis: numbe
 /**
  * Whether no program has written to the file for long enough.
  * @param settleMillis a longer time than the default, for a text that is probably incomplete
+ * @param oldMillis a shorter time than the default, for a reader that waits for the text
  */
 export function isSettled(
   { sinceMillis }: SeenText,
-  { modifiedMillis, nowMillis, settleMillis = SETTLE_MILLIS }: {
+  { modifiedMillis, nowMillis, settleMillis = SETTLE_MILLIS, oldMillis = OLD_MILLIS }: {
     readonly modifiedMillis: number;
     readonly nowMillis: number;
     readonly settleMillis?: number;
+    readonly oldMillis?: number;
   },
 ): boolean {
   const unchangedMillis = nowMillis - sinceMillis;
   const unwrittenMillis = nowMillis - modifiedMillis;
   // Some file systems record no times, and clocks can be set back.
   if (modifiedMillis === 0 || unwrittenMillis < 0) return unchangedMillis >= settleMillis;
-  return unwrittenMillis >= Math.max(settleMillis, OLD_MILLIS) ||
+  return unwrittenMillis >= Math.max(settleMillis, oldMillis) ||
     Math.min(unchangedMillis, unwrittenMillis) >= settleMillis;
 }

@@ -170,7 +170,7 @@ async function readFiles({ path, files }: Directory): Promise<Map<string, string
   const read = (file: string) =>
     files === null
       ? readTextFile(file)
-      : readFollowed(file, files.get(file) ?? null, { mayBeEmpty: true });
+      : readFollowed(file, files.get(file) ?? null, { emptyMillis: 0 });
   return new Map(await Promise.all(paths.map(async (file) => [file, await read(file)] as const)));
 }
 
