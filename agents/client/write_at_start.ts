@@ -1,7 +1,7 @@
 /**
- * Writes of a start that admission can reject or delay. A webhook's pod might run only after the
- * start, and users need the API to remove a webhook or a policy, so the start continues without
- * these writes.
+ * Writes of a start that admission or a full store can reject or delay. A webhook's pod might run
+ * only after the start, and users need the API to remove a webhook, a policy or large objects, so
+ * the start continues without these writes.
  */
 import { ApiError } from "../api/status.ts";
 import type { Cancel, Clock } from "../machine/clock.ts";
@@ -11,6 +11,8 @@ import { type Log, logOnce, messageOf } from "../machine/log.ts";
 const [FIRST_RETRY_MILLIS, LONGEST_RETRY_MILLIS] = [1_000, 10_000];
 /** Webhooks and policies choose the code and the reason, so only Kubernetes' message is reliable. */
 const BY_ADMISSION = /failed calling webhook "|admission webhook "|[pP]olicy .* denied request: /;
+/** The API server's messages for a full disk, and for the quota of an etcd. */
+const NO_SPACE = /no space left on the server's disk|database space exceeded/;
 
 /** Short, because several steps of a start can each wait this long. */
 const WEBHOOK_WAIT_MILLIS = 500;
@@ -49,8 +51,8 @@ export function isAdmissionFailure(error: unknown): boolean {
 }
 
 /**
- * Waits for one attempt, as `waitAtStart`. After an admission failure, or any failure after the
- * wait, further ones follow until one succeeds.
+ * Waits for one attempt, as `waitAtStart`. After a failure for admission or space, or any failure
+ * after the wait, further ones follow until one succeeds.
  * @param action for the log, such as `register the node`
  * @returns cancels these attempts
  * Errors: rejects if the first attempt fails for another reason.
@@ -72,7 +74,7 @@ export async function writeAtStart(
   };
   let isWaiting = true;
   const first = write().catch((error) => {
-    if (isWaiting && !isAdmissionFailure(error)) throw error;
+    if (isWaiting && !isAdmissionFailure(error) && !NO_SPACE.test(messageOf(error))) throw error;
     retry(error, FIRST_RETRY_MILLIS);
   });
   await waitAtStart(context, first);

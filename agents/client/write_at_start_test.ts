@@ -1,4 +1,5 @@
 import assert from "node:assert/strict";
+import { storeError } from "../apiserver/storage/store_errors.ts";
 import { ManualClock } from "../machine/manual_clock.ts";
 import { writeAtStart } from "./write_at_start.ts";
 
@@ -18,4 +19,20 @@ Deno.test("a start waits for a slow write, but not for a webhook, and retries la
   assert.deepEqual(await after(500), [true, 1]);
   clock.after(1, () => first.reject(new Error("conflict")));
   assert.deepEqual(await after(5_000), [true, 2]);
+});
+
+Deno.test("a start continues while the store is full, and writes when it has space", async () => {
+  const clock = new ManualClock();
+  const context = { clock, log: () => {} };
+  const reject = (failure: Parameters<typeof storeError>[0]) =>
+    Promise.reject(storeError(failure, { group: "", resource: "nodes" }, "write"));
+  for (const directory of ["/data/store", undefined]) {
+    let attempts = 0;
+    const write = () =>
+      attempts++ === 0 ? reject({ kind: "noSpace", directory }) : Promise.resolve();
+    await writeAtStart(context, "write", write);
+    await clock.advance(60_000);
+    assert.equal(attempts, 2);
+  }
+  await assert.rejects(writeAtStart(context, "write", () => reject({ kind: "requestTooLarge" })));
 });

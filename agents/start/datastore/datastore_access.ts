@@ -4,7 +4,7 @@
  */
 import { join, resolve } from "node:path";
 import type { RemoteStoreConfig } from "../../../store/client.ts";
-import { writeSecret } from "../../../store/base/files/durable_file.ts";
+import { writeUnlessFull } from "../files/data_directory.ts";
 import { nullIfMissing } from "../../../store/base/files/text_file.ts";
 import { type DatastoreTlsFlags, readDatastoreTls } from "./datastore_tls.ts";
 
@@ -30,7 +30,7 @@ export async function noteDatastore(
     datastoreKeyfile: whole(flags.datastoreKeyfile),
     clusterUid,
   };
-  await writeSecret(join(dataDir, FILE), JSON.stringify(noted));
+  await writeUnlessFull(join(dataDir, FILE), JSON.stringify(noted));
 }
 
 /** @returns null if the server uses its built-in store */

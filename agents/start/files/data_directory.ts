@@ -1,5 +1,6 @@
 /** The data directory of a cluster, a server or an agent. */
 import { join } from "node:path";
+import { writeSecret } from "../../../store/base/files/durable_file.ts";
 import { StartupError } from "../../machine/startup_error.ts";
 import { isSystemError } from "../../machine/system_error.ts";
 
@@ -16,7 +17,7 @@ export async function makeDataDirectory(path: string): Promise<void> {
     await Deno.remove(await Deno.makeTempFile({ dir: path }));
   } catch (error) {
     // A cluster starts on a full disk, so that objects can be deleted.
-    if (exists && (isSystemError(error, "ENOSPC") || isSystemError(error, "EDQUOT"))) return;
+    if (exists && isFull(error)) return;
     if (exists && await hasCluster(path)) {
       throw new StartupError(
         `can't write to ${path}: ${reasonOf(error)}`,
@@ -28,6 +29,17 @@ export async function makeDataDirectory(path: string): Promise<void> {
       "choose another directory with --data-dir",
     );
   }
+}
+
+/** Writes a file that only checks later starts. On a full disk, one of those writes it. */
+export async function writeUnlessFull(path: string, text: string): Promise<void> {
+  await writeSecret(path, text).catch((error) => {
+    if (!isFull(error)) throw error;
+  });
+}
+
+function isFull(error: unknown): boolean {
+  return isSystemError(error, "ENOSPC") || isSystemError(error, "EDQUOT");
 }
 
 /** The directory of another user can't be read, and might have one. */

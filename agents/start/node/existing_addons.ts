@@ -1,6 +1,7 @@
 /** The add-ons that a cluster had before it moved to Balsa. Balsa's nodes leave them in charge. */
 import { parseAddress } from "../../api/ip.ts";
 import { configMaps } from "../../api/resources.ts";
+import { ApiError } from "../../api/status.ts";
 import type { Client } from "../../client/client.ts";
 import type { NodeSettings } from "../../flags/node_settings.ts";
 import { StartupError } from "../../machine/startup_error.ts";
@@ -29,7 +30,11 @@ export async function leaveExistingAddons(
 ): Promise<NodeAddons & { readonly clusterDomain: string }> {
   const { name, namespace } = ADDONS_MAP;
   const options = { namespace, fieldSelector: `metadata.name=${name}` };
-  const [found] = (await client.list(configMaps, options)).items;
+  const [found] = await client.list(configMaps, options).then(({ items }) => items, (error) => {
+    // A snapshot from before the first token has no permissions for agents; the caller reports that.
+    if (error instanceof ApiError && error.code === 403) return [];
+    throw error;
+  });
   const { applied, ...addons } = planNodeAddons(settings, found?.data ?? {});
   if (applied.length > 0) print(`the cluster's add-ons stay in charge: ${applied.join(", ")}`);
   const domain = found?.metadata.annotations?.[DOMAIN_ANNOTATION];

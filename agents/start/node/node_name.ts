@@ -2,7 +2,7 @@
 import { join } from "node:path";
 import { checkDns1123Subdomain } from "../../api/names.ts";
 import { StartupError } from "../../machine/startup_error.ts";
-import { writeSecret } from "../../../store/base/files/durable_file.ts";
+import { writeUnlessFull } from "../files/data_directory.ts";
 import { nullIfMissing } from "../../../store/base/files/text_file.ts";
 
 /** File in the data directory of a server or of `balsa up`; an agent's certificate has its name. */
@@ -26,7 +26,7 @@ export async function keptNodeName(
 }
 
 export function keepNodeName(dataDir: string, name: string): Promise<void> {
-  return writeSecret(join(dataDir, FILE), `${name}\n`);
+  return writeUnlessFull(join(dataDir, FILE), `${name}\n`);
 }
 
 /** Errors: throws StartupError if the API server would reject a Node with the host's name. */

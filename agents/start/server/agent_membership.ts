@@ -3,6 +3,7 @@ import { X509Certificate } from "node:crypto";
 import { join } from "node:path";
 import { formatTime } from "../../api/time.ts";
 import { writeSecret } from "../../../store/base/files/durable_file.ts";
+import { writeUnlessFull } from "../files/data_directory.ts";
 import { readCertificate } from "../../pki/certificates.ts";
 import { nullIfMissing, TextFileError } from "../../../store/base/files/text_file.ts";
 import { StartupError } from "../../machine/startup_error.ts";
@@ -51,7 +52,8 @@ export async function keptJoinTime(dataDir: string, hasJoined: boolean): Promise
   if (kept) return kept;
   const { certificate } = await readKubeconfig(join(dataDir, "kubeconfig"));
   const time = formatTime(certificate ? readCertificate(certificate).notBeforeMillis : 0);
-  await writeSecret(path, time);
+  // After a join, the time of the previous one must not stay.
+  await (hasJoined ? writeSecret : writeUnlessFull)(path, time);
   return time;
 }
 

@@ -1,7 +1,7 @@
 /** The flags by which a machine joins a cluster: the address of a server, and a token. */
 import { createHash } from "node:crypto";
 import { join } from "node:path";
-import { writeSecret } from "../../../store/base/files/durable_file.ts";
+import { writeUnlessFull } from "../files/data_directory.ts";
 import { readTextFile } from "../../../store/base/files/text_file.ts";
 import { StartupError } from "../../machine/startup_error.ts";
 
@@ -28,7 +28,7 @@ export function digestOf({ server, token }: Joining): string {
 
 /** Later starts with the same flags don't call that server. */
 export function noteJoining(dataDir: string, joining: Joining): Promise<void> {
-  return writeSecret(join(dataDir, JOINED_FILE), digestOf(joining));
+  return writeUnlessFull(join(dataDir, JOINED_FILE), digestOf(joining));
 }
 
 /** Errors: rejects with StartupError if only one of the two is set. */

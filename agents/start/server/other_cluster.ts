@@ -7,9 +7,19 @@ import { askMembers, denoDeps } from "../../../store/client.ts";
 import { stderrLog } from "../../machine/log.ts";
 import { StartupError } from "../../machine/startup_error.ts";
 import { nullIfMissing } from "../../../store/base/files/text_file.ts";
+import { pemBlocks } from "../../../store/base/tls/pem.ts";
+import { hashCertificate } from "./authority.ts";
 import { peerUrlOf } from "./group_store.ts";
 import { fetchServerKeys, type OwnMember, storeTls } from "./join_group.ts";
-import { digestOf, JOINED_FILE, type JoinFlags, noteJoining, readJoining } from "./joining.ts";
+import { parseJoinToken } from "./join_token.ts";
+import {
+  digestOf,
+  JOINED_FILE,
+  type JoinFlags,
+  type Joining,
+  noteJoining,
+  readJoining,
+} from "./joining.ts";
 import type { ServerKeys } from "./server_keys.ts";
 
 const MEMBERS_MILLIS = 3_000;
@@ -28,6 +38,10 @@ export async function refuseOtherCluster(
   if (joining === null || await read(JOINED_FILE) === digestOf(joining)) return;
   const keys = await fetchServerKeys(joining).catch((error: Error) => error);
   if (keys instanceof Error) {
+    // Such as the expired token of its own join, which must not delay or alarm each later start.
+    if (isOfAuthority(joining, await read("pki/ca.crt"))) {
+      return await noteJoining(dataDir, joining);
+    }
     const text = "the token is not used; this server continues with the cluster of its data";
     return stderrLog("warn")("warn", text, { reason: keys.message });
   }
@@ -46,6 +60,11 @@ export async function refuseOtherCluster(
     "to join it again, move this directory away; after a reset or restore, keep it: it can " +
       "have writes that the cluster lacks",
   );
+}
+
+function isOfAuthority({ token }: Joining, authorities: string | null): boolean {
+  const hash = parseJoinToken(token)?.caHash;
+  return pemBlocks(authorities ?? "", "certificate").some((one) => hashCertificate(one) === hash);
 }
 
 /** A cluster keeps its keys through a reset or a restore, but not its members. */

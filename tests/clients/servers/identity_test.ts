@@ -190,7 +190,12 @@ systemTest(
         const one = await group.start("one", ...own);
         const [written, flags] = [await write(one), await joinFlags(group, one)];
         await assert.rejects(group.start("two", ...other, ...flags), /the datastore is empty/);
+        await group.stop(await group.start("two", ...own, ...flags));
         await group.stop(one);
+        // As after a join with 1.4.0, no file records these flags; and their server is off.
+        const two = await group.start("two", ...own, ...flags);
+        await group.stop(two);
+        assert.doesNotMatch(two.printed(), /the token is not used/);
         await assert.rejects(group.start("one"), RegExp(`; set ${own.join(" ")};`));
         await assert.rejects(group.start("one", ...other), /but the datastore is empty/);
         await group.stop(await group.start("built-in"));

@@ -6,7 +6,7 @@ import assert from "node:assert/strict";
 import { parse } from "yaml";
 import { configMaps } from "../../../agents/api/resources.ts";
 import { freePort } from "../../free_port.ts";
-import { clientOf, HOLLOW, makeDataDir, startCluster } from "../../system/cluster.ts";
+import { clientOf, HOLLOW, makeDataDir, startBalsa, startCluster } from "../../system/cluster.ts";
 import { checkStop, systemTest } from "../../system/tools.ts";
 
 const DISK_MIB = 40;
@@ -69,3 +69,26 @@ systemTest(
     }
   },
 );
+
+systemTest("a server starts on a full disk without a file for its name", ["root"], async () => {
+  const dataDir = await makeDataDir();
+  const ports = ["--port", "--peer-port", "--etcd-port"].flatMap((flag) => [flag, `${freePort()}`]);
+  const args = ["server", "--data-dir", dataDir, ...ports];
+  try {
+    await checkStop(await startBalsa(args));
+    await Deno.remove(`${dataDir}/node-name`);
+    // A start would discard it, and so get space.
+    await Deno.remove(`${dataDir}/history`, { recursive: true });
+    const fill = [
+      `cd ${dataDir}`,
+      `mount -t tmpfs -o size=$(($(du -sb | cut -f1) + 1000000)) tmpfs ${dataDir}`,
+      // The working directory is still the one below the mount.
+      `cp -a . ${dataDir}`,
+      `! cat /dev/zero > ${dataDir}/fill`,
+    ].join(" && ");
+    const inside = ["unshare", "-m", "sh", "-c", `(${fill}) && exec "$@"`, "sh"];
+    await checkStop(await startBalsa(args, inside));
+  } finally {
+    await Deno.remove(dataDir, { recursive: true });
+  }
+});
