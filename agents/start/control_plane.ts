@@ -24,7 +24,7 @@ import type { Step } from "./progress.ts";
 
 /** The running API server, as the later parts use it. */
 export interface RunningPlane extends NodesContext, Pick<StartedServer, "onAuthority"> {
-  readonly server: StartedServer["api"];
+  readonly api: StartedServer["api"];
   readonly datastore: Datastore;
   /** The connection data of the administrator. */
   readonly access: () => KubeconfigOptions;
@@ -34,7 +34,7 @@ export interface RunningPlane extends NodesContext, Pick<StartedServer, "onAutho
 }
 
 /** Decides when this process runs a component, of which a cluster needs only one. */
-export interface Turns {
+export interface Leadership {
   /** @param lease `name` is also that of the component's Lease */
   run(
     lease: Pick<ControlPlane, "log"> & { readonly client: Client; readonly name: string },
@@ -90,7 +90,7 @@ export async function startApiServer(
     await noteDatastore(config, (await readStoredCluster(datastore.store))?.uid);
   }
   return {
-    ...{ server: api, onAuthority, onRenewal },
+    ...{ api, onAuthority, onRenewal },
     ...clientsOf(server),
     ...{ datastore, health, componentMetrics, kubelets, log, apiUrl: url, clock: systemClock },
     access: () => ({ server: url, ca: api.pki.ca.certificate, client: api.pki.admin }),
@@ -103,23 +103,23 @@ export async function startApiServer(
 export async function startComponents(
   starting: Starting,
   plane: RunningPlane,
-  turns: Turns,
+  leadership: Leadership,
 ): Promise<void> {
   for (const component of wantedComponents(starting.config)) {
     await starting.progress.step(
       component.name,
-      () => startComponent(component, { starting, plane, turns }),
+      () => startComponent(component, { starting, plane, leadership }),
     );
   }
 }
 
-/** The component can stop and start again: when its turn comes, and with a new CA. */
+/** The component can stop and start again: when the leadership changes, and with a new CA. */
 async function startComponent(
   component: Component,
-  { plane, starting, turns }: {
+  { plane, starting, leadership }: {
     readonly plane: RunningPlane;
     readonly starting: Starting;
-    readonly turns: Turns;
+    readonly leadership: Leadership;
   },
 ): Promise<Step<Work>> {
   const { healthName, name, user } = component;
@@ -130,7 +130,6 @@ async function startComponent(
   const start = async () => {
     running = await component.start({
       ...plane,
-      api: plane.server,
       url: plane.apiUrl,
       config,
       scheduler,
@@ -140,21 +139,21 @@ async function startComponent(
     return plane.componentMetrics.add(user, running);
   };
   const work = await restartable(() =>
-    turns.run({ client: plane.clientOf(user), name: user, log }, start)
+    leadership.run({ client: plane.clientOf(user), name: user, log }, start)
   );
   if (component.usesAuthority) plane.onAuthority(() => work.restart());
   parts.push({ name, stop: () => work.stop() });
   if (healthName !== undefined) plane.health.set(healthName, null);
-  return { value: work, detail: turns.describe(running?.detail ?? null) };
+  return { value: work, detail: leadership.describe(running?.detail ?? null) };
 }
 
 /**
  * Call it when the nodes have started, which can give the server an endpoint. The endpoints in an
  * external store can be those of other servers.
  */
-export async function removeEarlierEndpoints({ datastore, server }: RunningPlane): Promise<void> {
+export async function removeEarlierEndpoints({ api, datastore }: RunningPlane): Promise<void> {
   const isOwn = datastore.consistentReads === "applied" || datastore.isOnlyServer?.();
-  if (isOwn) await server.removeEarlierEndpoints();
+  if (isOwn) await api.removeEarlierEndpoints();
 }
 
 function wantedComponents(config: ControlPlane["config"]): typeof COMPONENTS {

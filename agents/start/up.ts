@@ -7,17 +7,17 @@ import {
   renewPermissions,
   showControlPlane,
   startOperations,
-  writeAccess,
-} from "./later_parts.ts";
+} from "./own_objects.ts";
+import { writeAccess } from "./admin_access.ts";
 import { browserLines } from "./browser_lines.ts";
 import { type ClusterConfig, prepare, runCluster, type Starting } from "./cluster.ts";
 import {
+  type Leadership,
   removeEarlierEndpoints,
   type RunningPlane,
   startApiServer,
   startComponents,
   startStore,
-  type Turns,
 } from "./control_plane.ts";
 import { refuseLostStore } from "./datastore/store_presence.ts";
 import { checkAddress } from "./listen_address.ts";
@@ -35,7 +35,7 @@ export interface UpConfig extends ClusterConfig {
 }
 
 /** The only server runs each component, unless another process holds its Lease. */
-const UNLESS_HELD: Turns = {
+const UNLESS_HELD: Leadership = {
   run: (lease, start) => runUnlessHeld({ ...lease, clock: systemClock }, start),
   describe: (detail) => detail ?? "paused while another process holds its Lease",
 };
@@ -56,6 +56,7 @@ export async function bringUp(
   const name = nodeName ?? Deno.hostname().toLowerCase();
   return await runCluster(prepared, print, async (starting) => {
     const datastore = await startStore(starting);
+    // The API server passes requests to the forks, which then connect to it.
     const forks: ForkProcess = new ForkProcess(() => plane.access());
     const plane = await startApiServer(starting, datastore, (request) => forks.handle(request));
     starting.parts.push({ name: "forks", stop: () => forks.stop() });
@@ -72,7 +73,7 @@ export async function bringUp(
     const podsOn = first === null ? null : { name: first, isOwn: true };
     showControlPlane(starting, plane, { name, podsOn });
     await startOperations(starting, plane, null);
-    const links = browserLines(`${plane.apiUrl}/ui/#code=${plane.server.createSignInCode()}`);
+    const links = browserLines(`${plane.apiUrl}/ui/#code=${plane.api.createSignInCode()}`);
     return { commands, links, remains: hasContainers ? CONTAINERS_REMAIN : undefined };
   });
 }

@@ -11,6 +11,7 @@ import { periodsOf } from "../../flags/shutdown_flags.ts";
 import { type MachineFacts, readMachine } from "../../kubelet/node/node.ts";
 import { reservationProblem, sumReserved } from "../../kubelet/node/reserved.ts";
 import { aboutNode, type KubeletListener, listenKubelet } from "../../kubelet/serve/listen.ts";
+import type { FoundRuntime } from "../../kubelet/runtime_port.ts";
 import { systemClock } from "../../machine/clock.ts";
 import { howToStop } from "../../machine/service_manager.ts";
 import { StartupError } from "../../machine/startup_error.ts";
@@ -32,7 +33,7 @@ import {
 } from "../node/certificates/keep_node_certificates.ts";
 import { storedServingPair } from "../node/certificates/serving_certificate.ts";
 import { addressOf, startNode } from "../node/node_components.ts";
-import type { Operation, RunningCluster } from "../parts.ts";
+import type { RunningCluster } from "../parts.ts";
 import { openClientCa } from "../files/client_ca.ts";
 import type { Reloadable } from "../../apiserver/mod.ts";
 import { refusalOf, type ServerAdvice } from "./reach_server.ts";
@@ -40,7 +41,6 @@ import { followServingFiles, servingPair } from "../files/serving_pair.ts";
 import type { StartingNode } from "../node/starting_node.ts";
 import { DEFAULT_DOMAIN } from "../node/existing_addons.ts";
 import { rejectionLog } from "../../../store/base/rejection_log.ts";
-import type { RuntimeUser } from "../node/own_pods.ts";
 
 const ACTION = "register nodes";
 
@@ -53,36 +53,45 @@ export interface NodeServices extends Pick<StartingNode, "dnsServers" | "guard">
   readonly apiServer?: StartingNode["apiServer"];
 }
 
-/** Differences between `balsa agent` and `balsa kubelet`. */
-export interface KubeletSurroundings {
+/** How the process connects to its cluster; `balsa kubelet` sets none of it. */
+export interface ClusterAccess {
   readonly connection?: Pick<HttpsClientOptions, "otherServers" | "pingMillis">;
   /** Advice for errors if the cluster is unreachable, or rejects the node. */
   readonly advice?: ServerAdvice;
   /** True to trust the cluster's current CAs, and to renew the node's certificate for a new one. */
   readonly followsAuthority?: boolean;
-  /** Selects the kubelet's directory, and checks it before any change. Default: `--root-dir`. */
-  readonly takeRoot?: (
-    check: (root: string) => Promise<void>,
-    context: ComponentContext,
-  ) => Promise<string>;
-  /** Default: those of `balsa kubelet`. */
-  readonly findServices?: (context: ComponentContext) => Promise<NodeServices>;
-  /** Started last, when the node runs. */
-  readonly operations?: readonly Operation[];
+}
+
+/** A node whose server has responded, and which has started nothing yet. */
+export interface ConnectedNode extends ClusterAccess, Pick<KeptCertificates, "name" | "own"> {
+  readonly config: KubeletFlags;
+  readonly context: ComponentContext;
+  readonly options: HttpsClientOptions;
+  readonly machine: MachineFacts;
 }
 
 /** Errors: rejects with StartupError. */
-export async function bringUpKubelet(
+export function bringUpKubelet(
   config: KubeletFlags,
   print: (line: string) => void,
-  {
-    advice,
-    connection,
-    findServices = () => servicesOf(config),
-    followsAuthority = false,
-    operations = [],
-    takeRoot = (check) => check(resolve(config.rootDir)).then(() => resolve(config.rootDir)),
-  }: KubeletSurroundings = {},
+): Promise<RunningCluster> {
+  return runNodeProcess(config, {}, print, async (node) => {
+    const root = resolve(config.rootDir);
+    await checkRoot(node, root);
+    const found = await connectRuntime(config.containerRuntimeEndpoint, root);
+    return await startKubelet(node, { root, found }, await servicesOf(config));
+  });
+}
+
+/**
+ * @param start lists the parts of the command, and returns a text for the user
+ * Errors: rejects with StartupError.
+ */
+export async function runNodeProcess(
+  config: KubeletFlags,
+  access: ClusterAccess,
+  print: (line: string) => void,
+  start: (node: ConnectedNode) => Promise<string>,
 ): Promise<RunningCluster> {
   checkAddress(config, { address: "--bind-address", port: "--port" });
   const name = checkedNodeName(config.hostnameOverride);
@@ -90,63 +99,63 @@ export async function bringUpKubelet(
   if (bootstrapKubeconfig !== null && kubeconfig !== null) {
     await bootstrapNode(bootstrapKubeconfig, { kubeconfig, name, print });
   }
-  const options = { ...await readKubeconfig(kubeconfig), ...connection };
+  const options = { ...await readKubeconfig(kubeconfig), ...access.connection };
   const own = kubeconfig === null ? null : await nodeCredentials(kubeconfig, name, options);
   const machine = readFacts(config);
   return await bringUpComponent({
     name: "kubelet",
     options: own?.options ?? options,
-    probe: { resource: nodes, target: { name }, action: ACTION, advice },
-    async start(context) {
-      const { client, log, parts } = context;
-      const root = await takeRoot(
-        (root) => checkRoot(config, { client, log, name, root }),
-        context,
-      );
-      const found = await connectRuntime(config.containerRuntimeEndpoint, root);
-      const { settings, ...services } = await findServices(context);
-      const facts = { ...machine, addresses: await chooseAddresses(config, name, context) };
-      const names = [name, ...facts.addresses];
-      const metrics = new CertificateMetrics();
-      const kept = { name, names, client, root, own, followsAuthority, metrics, ca: options.ca };
-      const { listener, ...serving } = await openPort(config, kept, context);
-      const series: (() => readonly string[])[] = [() => metrics.lines(Date.now())];
-      await startNode(settings, {
-        ...context,
-        apiServer: addressOf(options.server),
-        ...services,
-        identity: { ...identityOf(config, name), runtime: found.identity, ...serving },
-        facts,
-        root,
-        runtime: found.runtime,
-        clusterDomain: domainOf(config, services),
-        cgroups: config,
-        images: await openNodeImages(config, found, { ...context, root }),
-        podLogsDir: config.podLogsDir,
-        ...podSettings(config),
-        metrics: () => series.flatMap((lines) => lines()),
-        clientOf: () => client,
-        serve: (kubelet) => listener.serve(kubelet),
-        hasPeers: true,
-        servers: () => [...new Set([options.server, ...options.otherServers?.() ?? []])],
-        addMetrics: (lines) => void series.push(lines),
-      }).catch((error) => {
-        throw error instanceof ApiError ? refusalOf(error, ACTION, advice) : error;
-      });
-      for (const operation of operations) {
-        const stop = await operation.start({ name, clientOf: () => client, log });
-        parts.push({ name: operation.name, stop });
-      }
-      return `${name} listens on port ${listener.port}`;
-    },
+    probe: { resource: nodes, target: { name }, action: ACTION, advice: access.advice },
+    start: (context) => start({ ...access, config, context, machine, name, options, own }),
     stop: `${howToStop()}; containers keep running`,
   }, print);
 }
 
 /** Errors: rejects with StartupError if the runtime does not respond, and as `checkPods`. */
-async function checkRoot(config: KubeletFlags, user: RuntimeUser): Promise<void> {
-  const found = await connectRuntime(config.containerRuntimeEndpoint, user.root);
-  (await checkPods(found, user)).runtime.close();
+export async function checkRoot(
+  { config, context: { client, log }, name }: ConnectedNode,
+  root: string,
+): Promise<void> {
+  const found = await connectRuntime(config.containerRuntimeEndpoint, root);
+  (await checkPods(found, { client, log, name, root })).runtime.close();
+}
+
+/** Opens the kubelet's port, and starts the node's components. @returns a text for the user */
+export async function startKubelet(
+  { advice, config, context, followsAuthority = false, machine, name, options, own }: ConnectedNode,
+  { found, root }: { readonly found: FoundRuntime; readonly root: string },
+  { settings, ...services }: NodeServices,
+): Promise<string> {
+  const { client } = context;
+  const facts = { ...machine, addresses: await chooseAddresses(config, name, context) };
+  const names = [name, ...facts.addresses];
+  const metrics = new CertificateMetrics();
+  const kept = { name, names, client, root, own, followsAuthority, metrics, ca: options.ca };
+  const { listener, ...serving } = await openPort(config, kept, context);
+  const series: (() => readonly string[])[] = [() => metrics.lines(Date.now())];
+  await startNode(settings, {
+    ...context,
+    apiServer: addressOf(options.server),
+    ...services,
+    identity: { ...identityOf(config, name), runtime: found.identity, ...serving },
+    facts,
+    root,
+    runtime: found.runtime,
+    clusterDomain: domainOf(config, services),
+    cgroups: config,
+    images: await openNodeImages(config, found, { ...context, root }),
+    podLogsDir: config.podLogsDir,
+    ...podSettings(config),
+    metrics: () => series.flatMap((lines) => lines()),
+    clientOf: () => client,
+    serve: (kubelet) => listener.serve(kubelet),
+    hasPeers: true,
+    servers: () => [...new Set([options.server, ...options.otherServers?.() ?? []])],
+    addMetrics: (lines) => void series.push(lines),
+  }).catch((error) => {
+    throw error instanceof ApiError ? refusalOf(error, ACTION, advice) : error;
+  });
+  return `${name} listens on port ${listener.port}`;
 }
 
 function domainOf(

@@ -8,7 +8,7 @@ import type { KubeletFlags } from "../../flags/kubelet_flags.ts";
 import type { NodeSettings } from "../../flags/node_settings.ts";
 import { connectRuntime, recordedSocket, usualSocket } from "../node/container_runtime.ts";
 import { type ServerAdvice, ServerUnreachableError } from "../processes/reach_server.ts";
-import { bringUpKubelet } from "../processes/kubelet_process.ts";
+import { checkRoot, runNodeProcess, startKubelet } from "../processes/kubelet_process.ts";
 import { forgetServingPair } from "../node/certificates/serving_certificate.ts";
 import { checkedNodeName } from "../node/node_name.ts";
 import { chooseRoot, isKubeletRunning, takeRoot } from "../node/node_directories.ts";
@@ -68,6 +68,7 @@ export async function bringUpAgent(
   const standby = await standByIfInstalled(config);
   const kubeconfig = join(dataDir, "kubeconfig");
   const hasJoined = await ensureMembership(kubeconfig, config, print);
+  // Without a response, it tries the address of `--server`; then it waits or exits.
   for (let hasJustMoved = false;;) {
     try {
       return await startAgent(config, { hasJoined, kubeconfig, runtime, standby }, print);
@@ -110,44 +111,36 @@ interface Joined {
   readonly standby: Standby | null;
 }
 
-/**
- * `bringUpKubelet` reaches the server, calls `takeRoot` and `findServices`, and then starts the
- * node's components and the operations.
- */
 async function startAgent(
   config: AgentConfig,
   joined: Joined,
   print: (line: string) => void,
 ): Promise<RunningCluster> {
-  const joinedAt = await keptJoinTime(config.dataDir, joined.hasJoined);
-  const servers = await KnownServers.read(join(config.dataDir, SERVERS_FILE));
-  const running = await bringUpKubelet(kubeletFlagsOf(config, joined), print, {
-    connection: { otherServers: () => servers.list(), pingMillis: PING_MILLIS },
-    advice: ADVICE,
-    followsAuthority: true,
-    takeRoot: async (check, context) => {
-      const name = checkedNodeName(config.nodeName);
-      const { hasJoined, runtime } = joined;
-      await holdName(
-        { name, joinedAt, hasJoined, removePods: () => removePods(config, runtime) },
-        context,
-      );
-      const { cniConfDir, dataDir, podLogsDir } = config;
-      const root = await takeRoot(
-        config.rootDir,
-        { dataDir, runtime, cniConfDir, podLogsDir },
-        check,
-      );
-      // A serving certificate in it belongs to the previous cluster.
-      if (hasJoined) await forgetServingPair(root);
-      return root;
-    },
-    findServices: async (context) => {
-      context.parts.push({ name: "servers", stop: servers.follow(context.client, context) });
-      const services = await findAgentServices(config.node, context);
-      return { ...services, guard: await joined.standby?.end(services.settings) };
-    },
-    operations: config.operations,
+  const { cniConfDir, dataDir, podLogsDir, rootDir } = config;
+  const { hasJoined, runtime, standby } = joined;
+  const joinedAt = await keptJoinTime(dataDir, hasJoined);
+  const servers = await KnownServers.read(join(dataDir, SERVERS_FILE));
+  const connection = { otherServers: () => servers.list(), pingMillis: PING_MILLIS };
+  const access = { connection, advice: ADVICE, followsAuthority: true };
+  const flags = kubeletFlagsOf(config, joined);
+  const running = await runNodeProcess(flags, access, print, async (node) => {
+    const { context, name, context: { client, log, parts } } = node;
+    const removeOwnPods = () => removePods(config, runtime);
+    await holdName({ name, joinedAt, hasJoined, removePods: removeOwnPods }, context);
+    const places = { dataDir, runtime, cniConfDir, podLogsDir };
+    const root = await takeRoot(rootDir, places, (root) => checkRoot(node, root));
+    // A serving certificate in it belongs to the previous cluster.
+    if (hasJoined) await forgetServingPair(root);
+    const found = await connectRuntime(runtime, root);
+    parts.push({ name: "servers", stop: servers.follow(client, context) });
+    const services = await findAgentServices(config.node, context);
+    const guard = await standby?.end(services.settings);
+    const detail = await startKubelet(node, { root, found }, { ...services, guard });
+    for (const operation of config.operations) {
+      const stop = await operation.start({ name, clientOf: () => client, log });
+      parts.push({ name: operation.name, stop });
+    }
+    return detail;
   });
   return { ...running, remains: CONTAINERS_REMAIN };
 }

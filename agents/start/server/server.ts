@@ -20,19 +20,19 @@ import { refuseOtherCluster } from "./other_cluster.ts";
 import { joinSharedDatastore } from "./shared_datastore.ts";
 import { makeDataDirectory } from "../files/data_directory.ts";
 import {
+  type Leadership,
   removeEarlierEndpoints,
   startApiServer,
   startComponents,
   startStore,
-  type Turns,
 } from "../control_plane.ts";
 import {
   removePrograms,
   renewPermissions,
   showControlPlane,
   startOperations,
-  writeAccess,
-} from "../later_parts.ts";
+} from "../own_objects.ts";
+import { writeAccess } from "../admin_access.ts";
 import { runWhileLeading } from "./leading.ts";
 import type { Datastore } from "../datastore/datastore.ts";
 
@@ -44,7 +44,10 @@ export interface ServerConfig
   readonly clientPort: number;
 }
 
-/** Errors: rejects with StartupError. */
+/**
+ * A server whose flags name no address keeps that of its last start, and watches it.
+ * Errors: rejects with StartupError.
+ */
 export async function bringUpServer(
   given: ServerConfig,
   print: (line: string) => void,
@@ -95,7 +98,7 @@ async function startServer(
 }
 
 /** Of several servers, only the leader runs a component. */
-function whileLeading(identity: string, { isOnlyServer: isAlone }: Datastore): Turns {
+function whileLeading(identity: string, { isOnlyServer: isAlone }: Datastore): Leadership {
   return {
     run(lease, start) {
       lease.log("info", "waiting to become leader");

@@ -1,45 +1,12 @@
-/** The parts that follow the control plane: the administrator's access, and the cluster's own objects. */
-import { join, resolve } from "node:path";
-import { shellWord } from "../machine/shell_word.ts";
+/** The parts that maintain a server's own objects, once its control plane runs. */
 import { writeAtStart } from "../client/write_at_start.ts";
 import { startManifests } from "./addons/control_plane.ts";
 import type { Starting } from "./cluster.ts";
 import type { RunningPlane } from "./control_plane.ts";
 import { labelControlPlane } from "./control_plane_label.ts";
-import { addToKubeconfig } from "./files/kubeconfig_file.ts";
 import { removeLocalPrograms } from "./node/local_programs.ts";
 import { renewGrants } from "./server/agent_rights.ts";
 import { type ServerNode, showServer } from "./server_pods/run_server_pods.ts";
-
-/**
- * Writes the kubeconfigs, again after each renewal of a certificate.
- * @returns the commands with which the user reaches the cluster
- */
-export async function writeAccess(
-  { config: { dataDir, kubeconfig } }: Starting,
-  { access, datastore: { etcdPort }, onRenewal }: RunningPlane,
-): Promise<readonly string[]> {
-  const write = async () => {
-    // Commands such as `token create` read this one, also if the user has another.
-    const own = join(dataDir, "kubeconfig");
-    if (resolve(kubeconfig) !== resolve(own)) await addToKubeconfig(own, access());
-    return await addToKubeconfig(kubeconfig, access());
-  };
-  const { context, isCurrent } = await write();
-  onRenewal(write);
-  return [
-    `export KUBECONFIG=${shellWord(resolve(kubeconfig))}`,
-    `kubectl${isCurrent ? "" : ` --context ${shellWord(context)}`} get nodes -o wide`,
-    ...(etcdPort === null ? [] : [etcdctlCommand(dataDir, etcdPort)]),
-  ];
-}
-
-/** A complete etcdctl command for the store, which works in any terminal and directory. */
-function etcdctlCommand(dataDir: string, port: number): string {
-  const file = (name: string) => shellWord(resolve(dataDir, "pki", "etcd", name));
-  return `etcdctl --endpoints https://127.0.0.1:${port} --cacert ${file("ca.crt")} ` +
-    `--cert ${file("client.crt")} --key ${file("client.key")} get / --prefix --keys-only --limit 9`;
-}
 
 /** Removes the node that an earlier start had for its local programs. */
 export async function removePrograms(
