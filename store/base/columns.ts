@@ -1,12 +1,20 @@
 /** Tables for a terminal. */
 import { escapeControls } from "./process_output.ts";
 
-/** @returns a line for each row, with left-aligned cells and escaped control characters */
-export function formatColumns(rows: readonly (readonly string[])[]): string[] {
+/**
+ * @param isRight whether a column is aligned to the right; default: none is
+ * @returns a line for each row, with escaped control characters
+ */
+export function formatColumns(
+  rows: readonly (readonly string[])[],
+  isRight: (column: number) => boolean = () => false,
+): string[] {
   const cells = rows.map((row) => row.map(escapeControls));
   const widths: number[] = [];
   for (const row of cells) {
     row.forEach(({ length }, at) => widths[at] = Math.max(widths[at] ?? 0, length));
   }
-  return cells.map((row) => row.map((cell, at) => cell.padEnd(widths[at])).join("  ").trimEnd());
+  const pad = (cell: string, at: number) =>
+    isRight(at) ? cell.padStart(widths[at]) : cell.padEnd(widths[at]);
+  return cells.map((row) => row.map(pad).join("  ").trimEnd());
 }

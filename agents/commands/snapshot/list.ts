@@ -1,4 +1,5 @@
 /** `balsa snapshot list`. */
+import { formatColumns } from "../../../store/base/columns.ts";
 import { defineCommand } from "../command.ts";
 import { LIST_FLAGS } from "../../flags/snapshot_flags.ts";
 
@@ -30,14 +31,13 @@ export const command = defineCommand({
       console.log(`no snapshots in ${place.name}${more && ` but ${more}`}`);
       return 0;
     }
-    const width = Math.max(...found.map(({ file }) => file.length));
-    console.log(`${"FILE".padEnd(width)}  TAKEN                     BYTES  REVISION`);
+    const rows = [["FILE", "TAKEN", "BYTES", "REVISION"]];
     for (const { bytes, file } of found) {
       const head = await place.readHead(file);
-      const taken = (head?.takenAt?.replace(/\.\d+/, "") ?? "damaged").padEnd(20);
-      const size = String(bytes).padStart(10);
-      console.log(`${file.padEnd(width)}  ${taken} ${size}  ${head?.revision ?? ""}`);
+      const taken = head?.takenAt?.replace(/\.\d+/, "") ?? "damaged";
+      rows.push([file, taken, String(bytes), String(head?.revision ?? "")]);
     }
+    console.log(formatColumns(rows, (column) => column === 2).join("\n"));
     if (more !== "") console.log(`\nand ${more}`);
     return 0;
   },

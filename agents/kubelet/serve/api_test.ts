@@ -161,7 +161,10 @@ Deno.test("/logs/ lists the log directory, and serves no file outside it", async
     await Deno.symlink("../secret", join(logs, "out"));
     await Deno.symlink("syslog", join(logs, "in"));
     const ask = asker(kubeletOf({ logDirectory: logs }));
-    assert.match((await ask("/logs/")).text, /<a href="\.\/pods%20&%20co\/">pods &#38; co\/<\/a>/);
+    assert.match(
+      (await ask("/logs/")).text,
+      /<a href="\.\/pods%20&amp;%20co\/">pods &amp; co\/<\/a>/,
+    );
     assert.deepEqual([(await ask("/logs/syslog")).text, (await ask("/logs/in")).text], [
       "line\n",
       "line\n",

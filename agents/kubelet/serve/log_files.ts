@@ -53,15 +53,10 @@ async function serveDirectory(
   for await (const { name, isDirectory } of Deno.readDir(path)) {
     entries.push(isDirectory ? `${name}/` : name);
   }
-  const links = entries.sort().map((name) =>
-    `<a href="./${encodeURI(name)}">${escape(name)}</a>\n`
-  );
+  const { html: markup } = await import("hono/html");
+  const links = entries.sort().map((name) => markup`<a href="./${encodeURI(name)}">${name}</a>\n`);
   response.setHeader("content-type", "text/html; charset=utf-8");
-  response.end(`<!doctype html>\n<pre>\n${links.join("")}</pre>\n`);
-}
-
-function escape(text: string): string {
-  return text.replace(/[&<>"]/g, (character) => `&#${character.charCodeAt(0)};`);
+  response.end(String(markup`<!doctype html>\n<pre>\n${links}</pre>\n`));
 }
 
 /** Up to the file's current length; later writes are left to the next reader. */

@@ -6,7 +6,7 @@ import { shellWord } from "../../machine/shell_word.ts";
 import { formatYaml } from "../../api/text/yaml.ts";
 import { StartupError } from "../../machine/startup_error.ts";
 import { copyProgram, writeDigests } from "../experiment/pack_files.ts";
-import { alignColumns } from "../report/format_table.ts";
+import { formatColumns } from "../../../store/base/columns.ts";
 import { describeFile, describeProgram } from "../report/provenance.ts";
 import { writeFile } from "../report/write_results.ts";
 import { chooseGate, type GateFlags } from "./choose_gate.ts";
@@ -195,12 +195,12 @@ export async function printChoices(config: string | null): Promise<0> {
   }
   console.log("\nWorkloads, with the parameters for --set:");
   const lines = (await casesOf(config)).flatMap(({ name, workloads }) =>
-    workloads.map((it) => [`  ${name}/${it.name}`, it.params] as const)
+    workloads.map((it) => [
+      `  ${name}/${it.name}`,
+      Object.entries(it.params).map((pair) => pair.join("=")).join(","),
+    ])
   );
-  const names = alignColumns(lines.map(([name]) => [name])).split("\n");
-  lines.forEach(([, params], at) => {
-    console.log(`${names[at]}  ${Object.entries(params).map((it) => it.join("=")).join(",")}`);
-  });
+  for (const line of formatColumns(lines)) console.log(line);
   return 0;
 }
 

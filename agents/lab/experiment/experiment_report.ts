@@ -6,8 +6,7 @@ import { barChart } from "../report/bar_chart.ts";
 import { drawCharts } from "../report/charts.ts";
 import { cellsOf, comparisonTable, headsOf, legendOf } from "../report/comparison_table.ts";
 import { COMPARISON_COLUMNS, comparisonLines, runLines, toCsv } from "../report/format_csv.ts";
-import { formatPage } from "../report/format_html.ts";
-import { escapeXml } from "../report/line_chart.ts";
+import { chart, formatPage, heading, type Markup, paragraph, warning } from "../report/page.ts";
 import { definitionsAsHtml, provenanceAsHtml, workloadTable } from "../report/provenance_html.ts";
 import { type Table, tableAsHtml, tableAsLatex, tableAsText } from "../report/tables.ts";
 import type { RunResult } from "../simulation/run.ts";
@@ -88,10 +87,10 @@ export function reportOf({ manifest, runs }: ExperimentResults): ExperimentRepor
   for (const [name, svg] of figures) files.set(`figures/${name}.svg`, `${svg}\n`);
   const problems = problemsOf(compared);
   const sections = [
-    ...problems.map((problem) => `<p class="worse">${escapeXml(problem)}</p>`),
+    ...problems.map(warning),
     ...[...tables.values()].map(tableAsHtml),
-    ...figures.values(),
-    "<h2>All metrics</h2>",
+    ...figures.values().map(chart),
+    heading("All metrics"),
     ...[...details.values()].map(tableAsHtml),
   ];
   files.set("report.html", formatReport(manifest, compared, metrics, sections));
@@ -216,17 +215,19 @@ function formatReport(
   manifest: Manifest,
   compared: Compared,
   metrics: readonly Figure[],
-  results: readonly string[],
+  results: readonly Markup[],
 ): string {
   const { title, seeds, experiment, workloads, published } = manifest;
   const used = new Set([...compared.values()].flatMap((it) => it.figures.map((it) => it.figure)));
   const assumptions = new Set(workloads.flatMap(({ assumptions }) => assumptions));
   return formatPage(title, [
-    `<p>${escapeXml(`Experiment ${experiment}; seeds ${seeds.join(", ")}.`)}</p>`,
-    ...[...assumptions].map((text) => `<p>Note: ${escapeXml(text)}.</p>`),
+    paragraph(`Experiment ${experiment}; seeds ${seeds.join(", ")}.`),
+    ...[...assumptions].map((text) => paragraph(`Note: ${text}.`)),
     ...results,
-    "<p>The tests of the first table are corrected together, and those of all other metrics.</p>",
+    paragraph(
+      "The tests of the first table are corrected together, and those of all other metrics.",
+    ),
     definitionsAsHtml(metrics.filter((it) => used.has(it))),
-    provenanceAsHtml(manifest, published?.inputs),
+    ...provenanceAsHtml(manifest, published?.inputs),
   ]);
 }

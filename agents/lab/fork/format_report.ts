@@ -2,7 +2,8 @@
 import { formatColumns } from "../../../store/base/columns.ts";
 import { escapeControls } from "../../machine/log.ts";
 import defer * as yaml from "../../api/text/yaml.ts";
-import { escapeXml } from "../report/line_chart.ts";
+import { formatPage, markup, paragraph } from "../report/page.ts";
+import { tableAsHtml } from "../report/tables.ts";
 import type { Report, Section } from "./reports.ts";
 import type { Omission } from "../sources/omission.ts";
 
@@ -15,10 +16,6 @@ const MAX_NAMES = 5;
 /** Rows of details that are shown at first. */
 const FEW_ROWS = 12;
 const LEFT_OUT = "Left out of the simulation";
-const STYLE = `:root{color-scheme:light dark}
-body{font:15px/1.5 system-ui,sans-serif;max-width:75rem;margin:2rem auto;padding:0 1rem}
-table{border-collapse:collapse}tr+tr{border-top:1px solid #8884}
-th,td{padding:.25rem 1rem .25rem 0;text-align:left;vertical-align:top}`;
 
 export function listed(names: readonly string[], most = MAX_NAMES): string {
   const more = names.length - most;
@@ -87,16 +84,11 @@ function formatText({ title, summary, sections, omissions }: Report): string {
 }
 
 function formatHtml({ title, summary, sections, omissions }: Report): string {
-  const tag = (name: string) => (text: string) => `<${name}>${escapeXml(text)}</${name}>`;
   const rows = omissions.map(({ what, effect }) => [what, effect]);
-  const tables = [...sections, ...section(LEFT_OUT, ["part", "effect"], rows)].map((it) =>
-    `${tag("h2")(it.title)}\n<table><tr>${it.columns.map(tag("th")).join("")}</tr>\n` +
-    `${it.rows.map((row) => `<tr>${row.map(tag("td")).join("")}</tr>`).join("\n")}</table>`
-  );
-  return [
-    '<!doctype html>\n<html lang="en"><meta charset="utf-8">',
-    '<meta name="viewport" content="width=device-width,initial-scale=1">',
-    `${tag("title")(title)}<style>${STYLE}</style>`,
-    ...[tag("h1")(title), ...summary.map(tag("p")), ...tables, "</html>"],
-  ].join("\n");
+  const tables = [...sections, ...section(LEFT_OUT, ["part", "effect"], rows)].map((it) => {
+    const textColumns = [...it.columns.keys()];
+    const table = tableAsHtml({ caption: "", head: it.columns, rows: it.rows, textColumns });
+    return markup`<h2>${it.title}</h2><div class="prose">${table}</div>`;
+  });
+  return formatPage(title, [...summary.map(paragraph), ...tables]).trimEnd();
 }

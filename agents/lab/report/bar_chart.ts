@@ -1,6 +1,7 @@
 /** Bar charts as standalone SVG: one group of bars per category, one bar per series. */
 import type { Estimate } from "../statistics.ts";
-import { colourOf, escapeXml, frame, PLOT, scaleOf, type Titles } from "./line_chart.ts";
+import { colourOf, frame, PLOT, scaleOf, type Titles } from "./line_chart.ts";
+import { escapeXml } from "./page.ts";
 
 export interface BarChart extends Titles {
   readonly categories: readonly string[];

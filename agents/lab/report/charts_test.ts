@@ -34,7 +34,7 @@ Deno.test("jobs that end get distributions and a timeline", async () => {
     "cdf_slowdown",
     "timeline_first-fit",
   ]);
-  assert.equal(charts.get("timeline_first-fit")!.match(/<title>&#60;p\d&#62;</g)!.length, 4);
+  assert.equal(charts.get("timeline_first-fit")!.match(/<title>&lt;p\d&gt;</g)!.length, 4);
   assert.doesNotMatch([...charts.values()].join(), /NaN|Infinity|undefined|failed/);
 });
 

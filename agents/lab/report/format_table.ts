@@ -1,4 +1,5 @@
 /** Results of an experiment for the terminal. */
+import { formatColumns } from "../../../store/base/columns.ts";
 import {
   type ComparedFigure,
   type Comparison,
@@ -117,11 +118,7 @@ export function markOf({ verdict, isIncomplete, isUnrated, isUntested }: Differe
 
 /** Aligns the first column to the left, the others to the right. */
 export function alignColumns(lines: readonly (readonly string[])[]): string {
-  const widths = lines[0].map((_, at) => Math.max(...lines.map((line) => line[at].length)));
-  return lines.map((line) =>
-    line.map((cell, at) => at === 0 ? cell.padEnd(widths[at]) : cell.padStart(widths[at]))
-      .join("  ").trimEnd()
-  ).join("\n");
+  return formatColumns(lines, (column) => column > 0).join("\n");
 }
 
 export const MARKS = { better: "better", worse: "worse", same: "n.s." } as const;

@@ -1,4 +1,5 @@
 /** Line charts as standalone SVG, for light and dark backgrounds. */
+import { escapeXml } from "./page.ts";
 
 export interface Line {
   readonly name: string;
@@ -164,8 +165,4 @@ function niceStep(least: number): number {
   // Avoids `**` and logarithms, whose last digit depends on the JavaScript engine.
   const power = Number(least.toExponential().replace(/.*e/, "1e"));
   return [1, 2, 5, 10].map((factor) => factor * power).find((step) => step >= least * 0.999)!;
-}
-
-export function escapeXml(text: string): string {
-  return text.replace(/[<>&"']/g, (mark) => `&#${mark.charCodeAt(0)};`);
 }

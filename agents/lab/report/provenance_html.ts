@@ -1,7 +1,7 @@
 /** PURE. The sections of a report that state where its results come from. */
 import { type Figure, TIME_OF_MEANS } from "../simulation/analysis/figures.ts";
 import { nameOf } from "./format_table.ts";
-import { escapeXml } from "./line_chart.ts";
+import { heading, type Markup, markup, paragraph } from "./page.ts";
 import type { FileFacts, Program, Provenance, WorkloadFacts } from "./provenance.ts";
 import { type Table, tableAsHtml } from "./tables.ts";
 
@@ -27,35 +27,36 @@ export function workloadTable(workloads: readonly WorkloadFacts[]): Table {
   };
 }
 
+/** Lists each file once. */
+export function filesAsHtml(caption: string, files: readonly FileFacts[]): Markup {
+  const rows = files.map(({ name, bytes, sha256 }) => [name, String(bytes), sha256]);
+  const distinct = [...new Map(rows.map((row) => [row.join(), row])).values()];
+  return tableAsHtml({ caption, head: ["file", "bytes", "SHA-256"], rows: distinct });
+}
+
 /** @param more inputs that belong to no workload */
 export function provenanceAsHtml(
   { program, policies, workloads }: Provenance,
   more: readonly FileFacts[] = [],
-): string {
-  const inputs = [...workloads.flatMap(({ inputs }) => inputs), ...more]
-    .map(({ name, bytes, sha256 }) => [name, String(bytes), sha256]);
+): Markup[] {
   return [
-    `<h2>Program</h2><p>${escapeXml(formatProgram(program))}</p>`,
-    `<h2>Workloads</h2>${tableAsHtml(workloadTable(workloads))}`,
-    tableAsHtml({
-      caption: "Input files.",
-      head: ["file", "bytes", "SHA-256"],
-      rows: [...new Map(inputs.map((row) => [row.join(), row])).values()],
-    }),
-    "<h2>Policies</h2>",
-    ...policies.map(({ name, description, sources }) =>
-      `<h3>${escapeXml(name)}</h3><p>${escapeXml(description)}</p>` +
-      sources.map(({ name, sha256, text }) =>
-        `<p>${escapeXml(name)}, SHA-256 ${escapeXml(sha256)}</p><pre>${escapeXml(text)}</pre>`
-      ).join("")
-    ),
-  ].join("\n");
+    markup`<h2>Program</h2><p>${formatProgram(program)}</p>`,
+    markup`<h2>Workloads</h2>${tableAsHtml(workloadTable(workloads))}`,
+    filesAsHtml("Input files.", [...workloads.flatMap(({ inputs }) => inputs), ...more]),
+    heading("Policies"),
+    ...policies.flatMap(({ name, description, sources }) => [
+      markup`<h3>${name}</h3>${paragraph(description)}`,
+      ...sources.map((it) => markup`<p>${it.name}, SHA-256 ${it.sha256}</p><pre>${it.text}</pre>`),
+    ]),
+  ];
 }
 
-export function definitionsAsHtml(figures: readonly Figure[]): string {
-  const items = figures.map((figure) =>
-    `<dt>${escapeXml(nameOf(figure))} (<code>${figure.name}</code>, ${figure.better} is better)` +
-    `</dt><dd>${escapeXml(figure.definition)}</dd>`
-  );
-  return `<h2>Metrics</h2><p>${TIME_OF_MEANS}</p><dl>${items.join("\n")}</dl>`;
+export function definitionsAsHtml(figures: readonly Figure[]): Markup {
+  const items = figures.map((figure) => {
+    const term = markup`${
+      nameOf(figure)
+    } (<code>${figure.name}</code>, ${figure.better} is better)`;
+    return markup`<dt>${term}</dt><dd>${figure.definition}</dd>\n`;
+  });
+  return markup`<h2>Metrics</h2><p>${TIME_OF_MEANS}</p><dl>${items}</dl>`;
 }

@@ -1,11 +1,11 @@
 /** PURE. Tables of reports in each format. All cells are text, whatever characters they contain. */
 import { alignColumns } from "./format_table.ts";
-import { escapeXml } from "./line_chart.ts";
+import { type Markup, markup, paragraph } from "./page.ts";
 
-export interface Table {
+export interface Table<Cell = string> {
   readonly caption: string;
   readonly head: readonly string[];
-  readonly rows: readonly (readonly string[])[];
+  readonly rows: readonly (readonly Cell[])[];
   /** Columns that are aligned to the left; default: the first. */
   readonly textColumns?: readonly number[];
 }
@@ -14,15 +14,15 @@ export function tableAsText({ caption, head, rows }: Table): string {
   return `${alignColumns([head, ...rows])}\n\n${caption.replace(/(?<=\.) (?=[A-Z+])/g, "\n")}`;
 }
 
-export function tableAsHtml({ caption, head, rows, textColumns = [0] }: Table): string {
-  const line = (tag: string, cells: readonly string[]) =>
-    `<tr>${
-      cells.map((cell, at) =>
-        `<${tag}${textColumns.includes(at) ? ' class="text"' : ""}>${escapeXml(cell)}</${tag}>`
-      ).join("")
-    }</tr>`;
+export function tableAsHtml(
+  { caption, head, rows, textColumns = [0] }: Table<string | Markup>,
+): Markup {
+  const cell = (tag: string, content: string | Markup, at: number) =>
+    markup`<${tag}${textColumns.includes(at) && markup` class="text"`}>${content}</${tag}>`;
+  const line = (tag: string, cells: readonly (string | Markup)[]) =>
+    markup`<tr>${cells.map((content, at) => cell(tag, content, at))}</tr>\n`;
   const lines = [line("th", head), ...rows.map((row) => line("td", row))];
-  return `<div class="scroll"><table>${lines.join("\n")}</table></div><p>${escapeXml(caption)}</p>`;
+  return markup`<div class="scroll"><table>${lines}</table></div>${caption && paragraph(caption)}`;
 }
 
 /** A floating table that needs no packages. */

@@ -1,6 +1,7 @@
 /** PURE. A timeline as standalone SVG: one lane per node, one rectangle per stay of a pod on it. */
 import type { Bar, Timeline } from "../simulation/engine/timeline.ts";
-import { escapeXml, frame, PLOT, scaleOf, xTicks } from "./line_chart.ts";
+import { frame, PLOT, scaleOf, xTicks } from "./line_chart.ts";
+import { escapeXml } from "./page.ts";
 
 /** The shortest waiting time of each class. The colours get darker, for print. */
 const WAITS = [

@@ -1,9 +1,9 @@
 /** PURE. All files of a benchmark's report. They depend on nothing but its results. */
 import { formatYaml } from "../../../api/text/yaml.ts";
 import { toCsv } from "../../report/format_csv.ts";
-import { formatPage } from "../../report/format_html.ts";
-import { escapeXml } from "../../report/line_chart.ts";
-import { formatProgram } from "../../report/provenance_html.ts";
+import { chart, formatPage, heading, type Markup, markup } from "../../report/page.ts";
+import { paragraph, warning } from "../../report/page.ts";
+import { filesAsHtml, formatProgram } from "../../report/provenance_html.ts";
 import { tableAsHtml, tableAsLatex, tableAsText } from "../../report/tables.ts";
 import { meanOf } from "../../statistics.ts";
 import { compareSeries, comparisonTable, requestTable } from "./comparison.ts";
@@ -30,13 +30,12 @@ const POD_COLUMNS = [
   "ended_micros",
 ];
 
-const paragraph = (text: string) => `<p>${escapeXml(text)}</p>`;
-
 /** @param gate absent = there was none */
 export function reportOf(results: Results, gate?: readonly Finding[]): Report {
   const metrics = metricsOf(results.time);
   const files = dataFilesOf(results, metrics, gate);
-  const [sections, summaries, warnings]: string[][] = [[], [], []];
+  const sections: Markup[] = [];
+  const [summaries, warnings]: string[][] = [[], []];
   for (const { name, parameters, assumptions, threshold = 0 } of results.workloads) {
     const all = seriesOf(results, name);
     const found = all.flatMap((series) => [
@@ -47,10 +46,10 @@ export function reportOf(results: Results, gate?: readonly Finding[]): Report {
       .map(({ label, failure }) => `${label} failed: ${failure}`);
     warnings.push(...found.map((text) => `${name}, ${text}`));
     sections.push(
-      `<h2>${escapeXml(name)}</h2>`,
+      heading(name),
       paragraph(Object.entries(parameters).map((pair) => pair.join(" = ")).join(", ")),
       ...assumptions.map((text) => paragraph(`Note: ${text}.`)),
-      ...[...failures, ...found].map((text) => `<p class="worse">${escapeXml(text)}</p>`),
+      ...[...failures, ...found].map(warning),
     );
     const compared = compareSeries(all, metrics);
     if (compared.length === 0) continue;
@@ -61,7 +60,8 @@ export function reportOf(results: Results, gate?: readonly Finding[]): Report {
     files.set(`tables/${stem}.tex`, tableAsLatex(table).replaceAll("µ", "$\\mu$"));
     for (const [kind, svg] of figures) files.set(`figures/${stem}.${kind}.svg`, `${svg}\n`);
     summaries.push(tableAsText(table));
-    sections.push(tableAsHtml(table), ...figures.values(), requests ? tableAsHtml(requests) : "");
+    sections.push(tableAsHtml(table), ...figures.values().map(chart));
+    if (requests) sections.push(tableAsHtml(requests));
   }
   const page = [
     paragraph(describeSetup(results)),
@@ -100,7 +100,7 @@ function describeSetup({ cluster, machine, qps, time }: Results): string {
     `the schedulers rotates from round to round. Machine: ${machine.cores} cores, ${machine.cpu}.`;
 }
 
-function schedulerTable({ program, schedulers }: Results): string {
+function schedulerTable({ program, schedulers }: Results): Markup {
   const versionsOf = ({ profile, versions }: Results["schedulers"][number]) =>
     profile.programs.map(({ name }) =>
       `${name}: ${versions[name] ?? (name === "balsa" ? program.version : "unknown")}`
@@ -158,30 +158,27 @@ function dataFilesOf(
   ]);
 }
 
-function appendixOf(results: Results, metrics: readonly Metric[]): string[] {
+function appendixOf(results: Results, metrics: readonly Metric[]): Markup[] {
   const { command, program, schedulers, workloads } = results;
   const inputs = [
     ...schedulers.flatMap((it) => it.programs),
     ...workloads.flatMap((it) => it.inputs),
-  ]
-    .map(({ name, bytes, sha256 }) => [name, String(bytes), sha256]);
+  ];
   const definitions = metrics.map(({ name, title, definition }) =>
-    `<dt>${escapeXml(title)} (<code>${name}</code>)</dt><dd>${escapeXml(definition)}</dd>`
+    markup`<dt>${title} (<code>${name}</code>)</dt><dd>${definition}</dd>\n`
   );
   return [
-    `<h2>Metrics</h2><dl>${definitions.join("\n")}</dl>`,
-    `<h2>Programs and inputs</h2>${paragraph(formatProgram(program))}`,
-    inputs.length === 0 ? "" : tableAsHtml({
-      caption: "Programs of the profiles, and input files.",
-      head: ["file", "bytes", "SHA-256"],
-      rows: [...new Map(inputs.map((row) => [row.join(), row])).values()],
+    markup`<h2>Metrics</h2><dl>${definitions}</dl>`,
+    markup`<h2>Programs and inputs</h2><p>${formatProgram(program)}</p>`,
+    ...inputs.length === 0
+      ? []
+      : [filesAsHtml("Programs of the profiles, and input files.", inputs)],
+    heading("Profiles"),
+    ...schedulers.map(({ label, profile }) => {
+      const summary = markup`<summary>${label}: ${profile.description}</summary>`;
+      return markup`<details>${summary}<pre>${formatYaml(profile)}</pre></details>`;
     }),
-    "<h2>Profiles</h2>",
-    ...schedulers.map(({ label, profile }) =>
-      `<details><summary>${escapeXml(`${label}: ${profile.description}`)}</summary>` +
-      `<pre>${escapeXml(formatYaml(profile))}</pre></details>`
-    ),
-    `<h2>To repeat it</h2><code>${escapeXml(command)}</code>`,
+    markup`<h2>To repeat it</h2><code>${command}</code>`,
   ];
 }
 

@@ -106,7 +106,7 @@ Deno.test("schedulers are tested against the first one, and a failed one has no 
     /throughput, pods\/s +50.00 ±\S+ +24.94 ±\S+ worse +50.00 ±\S+ n\.s\. +-\n/,
   );
   assert.doesNotMatch(summary, /GPU/);
-  assert.match(files.get("report.html")!, /broken failed: &#60;exited&#62;/);
+  assert.match(files.get("report.html")!, /broken failed: &lt;exited&gt;/);
   for (const [name, text] of files) assert.doesNotMatch(text, /NaN|undefined|Infinity/, name);
 });
 

@@ -99,7 +99,7 @@ Deno.test("names of policies are escaped in tables and pages", () => {
   const runs = [...runsOf('<b>"a", b', 1, 0), ...runsOf("fgd", 2, 5)];
   const html = formatHtml({ runs, command: "balsa simulate --policy '<script>'" });
   assert(!html.includes("<b>") && !html.includes("<script>"));
-  assert.match(html, /&#60;b&#62;/);
+  assert.match(html, /&lt;b&gt;/);
   const [head, first] = formatCsv(runs).split("\n");
   assert.equal(head.split(",").length, FIGURES.length + 4);
   assert(first.startsWith('"<b>""a"", b",0,5,'));
