@@ -2,7 +2,7 @@
  * PURE. The pauses after a container has exited, and after a start has failed.
  * Source: kubelet's back-off of 10 s doubling to 5 min, forgotten after 10 min of quiet.
  */
-import type { SpecContainer } from "./pod_state.ts";
+import type { SpecContainer } from "./pod_containers.ts";
 import type { Container } from "./runtime_port.ts";
 
 const FIRST_DELAY_MILLIS = 10_000;

@@ -5,7 +5,7 @@ import type { CompleteConfig } from "./config.ts";
 import { KeyedQueue } from "./keyed_queue.ts";
 import { type PerformContext, podIPsOf } from "./perform_context.ts";
 import type { PodSources } from "./pod_sources.ts";
-import type { Observed } from "./pod_state.ts";
+import type { Observed } from "./pod_containers.ts";
 import type { PodSyncParts } from "./pod_sync_parts.ts";
 import { StartSlots } from "./start_slots.ts";
 

@@ -6,7 +6,7 @@
 import { claimKeysOf } from "../api/kinds/pod/claims.ts";
 import type { Pod } from "../api/types.ts";
 import { isOrphaned, type KnownPod, ownPart } from "./known_pod.ts";
-import type { Observed } from "./pod_state.ts";
+import type { Observed } from "./pod_containers.ts";
 import { POD_NAME_LABEL, POD_NAMESPACE_LABEL } from "./runtime_port.ts";
 
 /** Of sandboxes: `namespace/name` of the pod's claims, separated by commas. */

@@ -7,7 +7,7 @@ import assert from "node:assert/strict";
 import fc from "fast-check";
 import type { Pod } from "../api/types.ts";
 import { planPod, type PodAction } from "./plan_pod.ts";
-import { containersOf, type Observed } from "./pod_state.ts";
+import { containersOf, type Observed } from "./pod_containers.ts";
 import { newPodMemory, type PodMemory, sandboxFailureOf } from "./pod_memory.ts";
 import { countFailure, type StartFailure } from "./back_off.ts";
 import type { Container, Sandbox } from "./runtime_port.ts";

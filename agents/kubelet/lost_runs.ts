@@ -5,7 +5,7 @@
  */
 import type { ContainerStateTerminated, ContainerStatus, Pod } from "../api/types.ts";
 import { statusesOf } from "./status/container_status.ts";
-import { type Observed, runsOf } from "./pod_state.ts";
+import { type Observed, runsOf } from "./pod_containers.ts";
 import type { PodMemory } from "./pod_memory.ts";
 import type { Container } from "./runtime_port.ts";
 

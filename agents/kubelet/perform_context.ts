@@ -10,7 +10,7 @@ import type { DeviceClaims } from "./devices/device_claims.ts";
 import type { DevicePlugins } from "./devices/device_plugins.ts";
 import type { KeyedQueue } from "./keyed_queue.ts";
 import type { PullRecords } from "./images/pull_records.ts";
-import type { Observed } from "./pod_state.ts";
+import type { Observed } from "./pod_containers.ts";
 import type { PodMemory } from "./pod_memory.ts";
 import type { DnsDefaults } from "./container_config/dns_config.ts";
 import type { ContainerRuntime } from "./runtime_port.ts";

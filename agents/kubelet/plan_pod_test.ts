@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import type { Pod } from "../api/types.ts";
 import { planPod, type PodAction } from "./plan_pod.ts";
-import { containersOf, type Observed } from "./pod_state.ts";
+import { containersOf, type Observed } from "./pod_containers.ts";
 import { newPodMemory, type PodMemory } from "./pod_memory.ts";
 import { container, NOW, pod, sandbox } from "../../tests/fakes/pod_fixtures.ts";
 import type { Container } from "./runtime_port.ts";

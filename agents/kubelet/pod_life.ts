@@ -1,24 +1,26 @@
 /**
  * PURE. The stages of a pod on this machine. A pod only moves to the right, and can skip stages:
  *
- *     new ──▶ admitted ──▶ ending ──▶ removed ──▶ gone
+ *     new ──▶ admitted ──▶ terminating ──▶ removed ──▶ gone
  *
- * `advance` is the only writer. After a restart of the kubelet, every pod is new again.
+ * `advance` is the only writer. After a restart of the kubelet, every pod is new again. So a stage
+ * records only what this kubelet has done: `plan_pod.ts` finds a deletion, a deadline or a completion
+ * in the pod and its containers, at any stage.
  */
 
 export type PodLife =
   /** The checks of `admission/` have not run. */
   | { readonly stage: "new" }
-  /** Its containers are started and restarted. */
+  /** It has passed them, or was here before this kubelet started. */
   | { readonly stage: "admitted" }
   /** It is rejected or evicted, its containers are being stopped, or its files are reclaimed. */
-  | { readonly stage: "ending"; readonly end: PodEnd }
+  | { readonly stage: "terminating"; readonly termination: Termination }
   /** Nothing of it is left here, and the API server knows; finalizers can keep it in the API. */
-  | { readonly stage: "removed"; readonly end: PodEnd }
+  | { readonly stage: "removed"; readonly termination: Termination }
   /** The API no longer has it. After a forced deletion, its containers can still run. */
-  | { readonly stage: "gone"; readonly end: PodEnd };
+  | { readonly stage: "gone"; readonly termination: Termination };
 
-/** The reason for which this node ends a pod early. */
+/** The reason for which this node ends a pod early: a rejection, an eviction or a deadline. */
 export interface EarlyEnd {
   readonly reason: string;
   readonly message: string;
@@ -30,8 +32,9 @@ export interface EarlyEnd {
   readonly signal?: string;
 }
 
-interface PodEnd {
-  /** Null if the pod was deleted or has completed. The first eviction stays. */
+/** It outlasts its stage: the containers of a pod that is gone can still be in their grace period. */
+interface Termination {
+  /** The first eviction or rejection; null if the pod ends for another reason. */
   readonly eviction: EarlyEnd | null;
   /** When its first container was stopped; null before that. */
   readonly graceSinceMillis: number | null;
@@ -51,36 +54,37 @@ export type PodEvent =
   | { readonly kind: "removed" }
   | { readonly kind: "gone" };
 
-const NO_END: PodEnd = { eviction: null, graceSinceMillis: null, isReclaimed: false };
+const NOT_BEGUN: Termination = { eviction: null, graceSinceMillis: null, isReclaimed: false };
 
-export function endOf(life: PodLife): PodEnd {
-  return "end" in life ? life.end : NO_END;
+export function terminationOf(life: PodLife): Termination {
+  return "termination" in life ? life.termination : NOT_BEGUN;
 }
 
 export function advance(pod: { life: PodLife }, event: PodEvent): void {
-  pod.life = after(pod.life, event);
+  pod.life = nextLife(pod.life, event);
 }
 
-function after(life: PodLife, event: PodEvent): PodLife {
-  const end = endOf(life);
-  const ending = (change: Partial<PodEnd>): PodLife => ({
-    stage: "end" in life ? life.stage : "ending",
-    end: { ...end, ...change },
+function nextLife(life: PodLife, event: PodEvent): PodLife {
+  const before = terminationOf(life);
+  // A pod that is already removed or gone keeps that stage.
+  const terminate = (change: Partial<Termination>): PodLife => ({
+    stage: "termination" in life ? life.stage : "terminating",
+    termination: { ...before, ...change },
   });
   switch (event.kind) {
     case "admitted":
       return life.stage === "new" ? { stage: "admitted" } : life;
     case "evicted":
-      return ending({ eviction: end.eviction ?? event.eviction });
+      return terminate({ eviction: before.eviction ?? event.eviction });
     case "stopping":
-      return ending({ graceSinceMillis: end.graceSinceMillis ?? event.atMillis });
+      return terminate({ graceSinceMillis: before.graceSinceMillis ?? event.atMillis });
     case "graceRestarted":
-      return "end" in life ? ending({ graceSinceMillis: null }) : life;
+      return "termination" in life ? terminate({ graceSinceMillis: null }) : life;
     case "reclaimed":
-      return ending({ isReclaimed: true });
+      return terminate({ isReclaimed: true });
     case "removed":
-      return life.stage === "gone" ? life : { stage: "removed", end };
+      return life.stage === "gone" ? life : { stage: "removed", termination: before };
     case "gone":
-      return { stage: "gone", end };
+      return { stage: "gone", termination: before };
   }
 }

@@ -1,9 +1,9 @@
 /** Tests of the stages of a pod. */
 import assert from "node:assert/strict";
 import fc from "fast-check";
-import { advance, endOf, type PodEvent, type PodLife } from "./pod_life.ts";
+import { advance, type PodEvent, type PodLife, terminationOf } from "./pod_life.ts";
 
-const STAGES = ["new", "admitted", "ending", "removed", "gone"];
+const STAGES = ["new", "admitted", "terminating", "removed", "gone"];
 const evicted = (reason: string): PodEvent => ({
   kind: "evicted",
   eviction: { reason, message: "" },
@@ -29,7 +29,7 @@ Deno.test("a pod never returns to an earlier stage, and keeps its first eviction
       assert.ok(STAGES.indexOf(pod.life.stage) >= STAGES.indexOf(before));
     }
     const first = events.find((event) => event.kind === "evicted");
-    assert.equal(endOf(pod.life).eviction, first?.eviction ?? null);
+    assert.equal(terminationOf(pod.life).eviction, first?.eviction ?? null);
   }));
 });
 
@@ -37,7 +37,7 @@ Deno.test("the grace period begins with the first stop, and again after a restar
   const pod = { life: { stage: "admitted" } as PodLife };
   const since = (event: PodEvent) => {
     advance(pod, event);
-    return endOf(pod.life).graceSinceMillis;
+    return terminationOf(pod.life).graceSinceMillis;
   };
   assert.equal(since({ kind: "stopping", atMillis: 1 }), 1);
   assert.equal(since({ kind: "stopping", atMillis: 2 }), 1);

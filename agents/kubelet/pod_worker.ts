@@ -1,4 +1,7 @@
-/** The sync of one pod: observes it, plans it, performs the plan, and reports its status. */
+/**
+ * The sync of a pod: observes it, plans it, performs the plan, and reports its status. One worker
+ * serves all pods; the state of each is in its `KnownPod`.
+ */
 import { isTerminal } from "../api/conditions.ts";
 import { claimKeysOf } from "../api/kinds/pod/claims.ts";
 import type { KubeObject } from "../api/meta.ts";
@@ -31,7 +34,7 @@ import {
   type PodPlan,
   unstoppedSandboxes,
 } from "./plan_pod.ts";
-import { containersOf, hasMountedVolumes, type Observed } from "./pod_state.ts";
+import { containersOf, hasMountedVolumes, type Observed } from "./pod_containers.ts";
 import type { EarlyEnd } from "./pod_life.ts";
 import type { PodSources } from "./pod_sources.ts";
 import type { PodSyncParts } from "./pod_sync_parts.ts";
@@ -61,7 +64,7 @@ interface Shared {
   readonly view: RuntimeView;
   readonly volumes: VolumeRefresher;
   readonly leftovers: Leftovers;
-  readonly evict: (pod: Pod, ending: EarlyEnd) => void;
+  readonly evict: (pod: Pod, earlyEnd: EarlyEnd) => void;
   /** True if no container of it runs, and the API has its final status. */
   readonly isSettled: (pod: Pod) => boolean;
   readonly relistSoon: () => void;
@@ -377,9 +380,11 @@ export class PodWorker {
   /** A stop, a hook or a pull can take minutes; the status does not wait for it. */
   #reportMeanwhile(known: KnownPod): void {
     const uid = String(known.pod.metadata.uid);
-    const isDue = () =>
-      known.isSlow && !["new", "gone"].includes(known.memory.life.stage) && !this.#isStopped &&
-      !this.#view.isUnreadable(uid);
+    const isDue = () => {
+      const { stage } = known.memory.life;
+      return known.isSlow && stage !== "new" && stage !== "gone" && !this.#isStopped &&
+        !this.#view.isUnreadable(uid);
+    };
     if (!isDue()) return;
     this.#observeFully(known).then(async (observed) => {
       if (!isDue()) return;

@@ -4,8 +4,8 @@
  * (v1.36).
  */
 import type { ContainerRestartRule, Pod } from "../api/types.ts";
-import { containersOf, type Observed, runsOf, type SpecContainer } from "./pod_state.ts";
-import { type EarlyEnd, endOf, type PodLife } from "./pod_life.ts";
+import { containersOf, type Observed, runsOf, type SpecContainer } from "./pod_containers.ts";
+import { type EarlyEnd, type PodLife, terminationOf } from "./pod_life.ts";
 
 /** The first rule that speaks of this exit code. */
 function ruleFor({ spec }: SpecContainer, exitCode: number): ContainerRestartRule | undefined {
@@ -123,12 +123,12 @@ export function deadlineMillis(pod: Pod): number {
 }
 
 /** Reason why a running pod must end; null = it can continue, or has ended by itself. */
-export function endingOf(
+export function earlyEndOf(
   pod: Pod,
   observed: Observed,
   { life, nowMillis }: { readonly life: PodLife; readonly nowMillis: number },
 ): EarlyEnd | null {
-  const { eviction } = endOf(life);
+  const { eviction } = terminationOf(life);
   if (eviction !== null) return eviction;
   const deadline = deadlineMillis(pod);
   if (nowMillis < deadline) return null;

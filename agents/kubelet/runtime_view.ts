@@ -3,7 +3,7 @@
  * it, all of them when one may have ended by itself. Read-only.
  */
 import type { Clock } from "../machine/clock.ts";
-import type { Observed } from "./pod_state.ts";
+import type { Observed } from "./pod_containers.ts";
 import type { Container, ContainerRuntime, Sandbox } from "./runtime_port.ts";
 
 export interface RuntimeViewOptions {

@@ -12,7 +12,7 @@ import { linkLog } from "./logs/log_links.ts";
 import { unusedAttempt } from "./logs/unused_attempt.ts";
 import { type PerformContext, podIPsOf, type PodWork, recordContainer } from "./perform_context.ts";
 import type { PodAction } from "./plan_pod.ts";
-import { graceOf, type Observed, runsOf } from "./pod_state.ts";
+import { graceOf, type Observed, runsOf } from "./pod_containers.ts";
 import type { StartFailure } from "./back_off.ts";
 import {
   containerConfig,

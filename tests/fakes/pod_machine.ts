@@ -11,7 +11,7 @@ import { PullRecords } from "../../agents/kubelet/images/pull_records.ts";
 import { withLostRuns } from "../../agents/kubelet/lost_runs.ts";
 import { perform } from "../../agents/kubelet/perform.ts";
 import { planPod } from "../../agents/kubelet/plan_pod.ts";
-import type { Observed } from "../../agents/kubelet/pod_state.ts";
+import type { Observed } from "../../agents/kubelet/pod_containers.ts";
 import { newPodMemory } from "../../agents/kubelet/pod_memory.ts";
 import { podStatus } from "../../agents/kubelet/status/status.ts";
 import { TerminationMessages } from "../../agents/kubelet/status/termination_messages.ts";

@@ -20,7 +20,7 @@ import {
 } from "../runtime_port.ts";
 
 import { oomScoreAdj } from "./oom_score.ts";
-import { graceOf } from "../pod_state.ts";
+import { graceOf } from "../pod_containers.ts";
 import { containerSecurity, sandboxSecurity, type SecurityInput } from "./security_config.ts";
 import { dotted } from "../admission/sysctls.ts";
 import { type IdRange, mappingsOf } from "../user_namespaces/id_ranges.ts";

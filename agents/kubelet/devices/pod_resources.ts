@@ -8,7 +8,7 @@ import { isTerminal } from "../../api/conditions.ts";
 import type { Pod } from "../../api/types.ts";
 import type { Service } from "../../runtime/grpc/service.ts";
 import { serveOnSocket } from "../../runtime/grpc/service_server.ts";
-import { containersOf } from "../pod_state.ts";
+import { containersOf } from "../pod_containers.ts";
 import type { DeviceClaims } from "./device_claims.ts";
 import type { DevicePlugins } from "./device_plugins.ts";
 import { claimedDevices } from "./plan_claims.ts";

@@ -97,7 +97,7 @@ export function isCritical({ metadata, spec }: Pod): boolean {
 export function chooseVictim(
   uses: readonly PodUse[],
   resource: Shortage["resource"],
-): { readonly pod: Pod; readonly ending: EarlyEnd } | null {
+): { readonly pod: Pod; readonly earlyEnd: EarlyEnd } | null {
   const ranked = uses.filter(({ pod }) => !isCritical(pod))
     .map(({ pod, used }) => {
       return { pod, used, asked: requested(pod, resource), priority: pod.spec.priority ?? 0 };
@@ -113,7 +113,7 @@ export function chooseVictim(
       ? `Pod ${pod.metadata.name} was using ${Math.ceil(used / 1024)}Ki, ` +
         `request is ${Math.ceil(asked / 1024)}Ki, has larger consumption of ${resource}. `
       : "");
-  return { pod, ending: { ...evicted(message), isDisruption: true } };
+  return { pod, earlyEnd: { ...evicted(message), isDisruption: true } };
 }
 
 /**
@@ -121,8 +121,8 @@ export function chooseVictim(
  * @param signal the limit that the pod exceeded, as in metrics
  */
 export function evicted(message: string, signal?: string): EarlyEnd {
-  const ending = { reason: "Evicted", message, graceSeconds: 1 };
-  return signal === undefined ? ending : { ...ending, signal };
+  const earlyEnd = { reason: "Evicted", message, graceSeconds: 1 };
+  return signal === undefined ? earlyEnd : { ...earlyEnd, signal };
 }
 
 function requested({ spec }: Pod, resource: string): number {

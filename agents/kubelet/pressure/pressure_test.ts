@@ -74,9 +74,9 @@ Deno.test("pods above their requests are evicted first, then those with the lowe
   const plain = using("static", 90, 10);
   const metadata = { name: "static", annotations: { "kubernetes.io/config.mirror": "hash" } };
   assert.equal(victim({ ...plain, pod: { ...plain.pod, metadata } }), undefined);
-  const { ending } = chooseVictim([using("web", 20, 10)], "memory")!;
+  const { earlyEnd } = chooseVictim([using("web", 20, 10)], "memory")!;
   assert.equal(
-    ending.message,
+    earlyEnd.message,
     "The node was low on resource: memory. " +
       "Pod web was using 20480Ki, request is 10240Ki, has larger consumption of memory. ",
   );

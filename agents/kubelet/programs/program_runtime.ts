@@ -7,7 +7,7 @@ import { type LocalProgram, LOOPBACK, programOf } from "../../api/kinds/pod/loca
 import type { Pod } from "../../api/types.ts";
 import type { Clock } from "../../machine/clock.ts";
 import { BALSA_VERSION } from "../../machine/version.ts";
-import { containersOf } from "../pod_state.ts";
+import { containersOf } from "../pod_containers.ts";
 import type {
   Container,
   ContainerRuntime,

@@ -3,7 +3,7 @@ import { checkDns1123Subdomain } from "../../api/names.ts";
 import type { Resource } from "../../api/resource.ts";
 import { configMaps, runtimeClasses, secrets, services } from "../../api/resources.ts";
 import type { Pod } from "../../api/types.ts";
-import { containersOf, ephemeralContainersOf } from "../pod_state.ts";
+import { containersOf, ephemeralContainersOf } from "../pod_containers.ts";
 
 export interface Reference {
   readonly resource: Resource;

@@ -5,7 +5,7 @@
  */
 import type { Pod } from "../../api/types.ts";
 import type { StartFailure } from "../back_off.ts";
-import type { Observed } from "../pod_state.ts";
+import type { Observed } from "../pod_containers.ts";
 import type { Container } from "../runtime_port.ts";
 import {
   type Allocation,

@@ -15,7 +15,7 @@ import type { Link } from "../../spdy/session.ts";
 import type { ByteDuplex, ExecOutcome, ExecStreams } from "../../spdy/streams.ts";
 import { openLog, parseLogOptions } from "../logs/read_log.ts";
 import type { NodeLimits } from "../node/limits.ts";
-import { type Observed, runsOf } from "../pod_state.ts";
+import { type Observed, runsOf } from "../pod_containers.ts";
 import { containerLogPath, podLogDirectory } from "../container_config/runtime_config.ts";
 import type { Container, ContainerRuntime } from "../runtime_port.ts";
 import { statusesOf } from "../status/container_status.ts";

@@ -8,7 +8,7 @@ import type {
   Pod,
   PodStatus,
 } from "../../api/types.ts";
-import { type Observed, runsOf, type SpecContainer } from "../pod_state.ts";
+import { type Observed, runsOf, type SpecContainer } from "../pod_containers.ts";
 import { type PodMemory, sandboxFailureOf } from "../pod_memory.ts";
 import { retryAtMillis } from "../back_off.ts";
 import { actualSize } from "../resize/pod_size.ts";

@@ -6,7 +6,7 @@
 import type { ContainerState, ContainerStatus, Pod, PodStatus } from "../../api/types.ts";
 import { containerStatus, type StatusInput } from "./container_status.ts";
 import { hasMainRun, incompleteContainers } from "./phase.ts";
-import { containersOf } from "../pod_state.ts";
+import { containersOf } from "../pod_containers.ts";
 
 const NEVER_STARTED: ContainerState = {
   terminated: {

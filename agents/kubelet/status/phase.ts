@@ -11,7 +11,7 @@ import {
   passedContainers,
   runsOf,
   type SpecContainer,
-} from "../pod_state.ts";
+} from "../pod_containers.ts";
 import { shouldRestart } from "../restarts.ts";
 
 export type Phase = NonNullable<PodStatus["phase"]>;

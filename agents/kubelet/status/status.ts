@@ -21,12 +21,12 @@ import {
   ephemeralContainersOf,
   hasMountedVolumes,
   type Observed,
-} from "../pod_state.ts";
+} from "../pod_containers.ts";
 import type { EarlyEnd } from "../pod_life.ts";
 import type { PodMemory } from "../pod_memory.ts";
 import { isResizing } from "../resize/pod_size.ts";
 import { resizeConditions } from "../resize/resize_status.ts";
-import { awaitedRestarts, endingOf } from "../restarts.ts";
+import { awaitedRestarts, earlyEndOf } from "../restarts.ts";
 import { withFamilyFirst } from "../../api/ip.ts";
 
 export function podStatus(
@@ -43,8 +43,8 @@ export function podStatus(
   const ephemeral = ephemeralContainersOf(pod).map((spec) =>
     containerStatus(pod, spec, { observed, memory, context })
   );
-  const ending = endingOf(pod, observed, { life: memory.life, nowMillis: context.nowMillis });
-  const { phase, ...outcome } = outcomeOf(pod, observed, statuses, ending);
+  const earlyEnd = earlyEndOf(pod, observed, { life: memory.life, nowMillis: context.nowMillis });
+  const { phase, ...outcome } = outcomeOf(pod, observed, statuses, earlyEnd);
   const shown = isTerminalPhase(phase)
     ? finalStatuses(pod, phase, { observed, memory, context })
     : statuses;
@@ -52,7 +52,7 @@ export function podStatus(
     specs.filter((spec) => roles.includes(spec.role)).map((spec) => shown.get(spec.name)!);
   const inits = pick(["init", "sidecar"]);
   const mains = pick(["main"]);
-  const isOnlyDeleted = ending === null && !isTerminal(pod);
+  const isOnlyDeleted = earlyEnd === null && !isTerminal(pod);
   // Tables show `reason` only if no container has one.
   const isRejected = isTerminalPhase(phase) && !isOnlyDeleted && observed.sandboxes.length === 0 &&
     observed.containers.length === 0 && pod.status?.containerStatuses === undefined;
@@ -71,11 +71,11 @@ export function podStatus(
     ...(ephemeral.length > 0 ? { ephemeralContainerStatuses: ephemeral } : {}),
     conditions: conditionsOf(pod, [...mains, ...pick(["sidecar"])], {
       phase,
-      isFailing: ending !== null,
+      isFailing: earlyEnd !== null,
       incomplete: hasMainRun(pod, statuses) ? [] : incompleteContainers(pod, statuses),
       sandboxReady: sandbox?.ready === true && hasVolumes(pod, observed, memory),
       hasSandbox: observed.sandboxes.length > 0,
-      disruption: ending?.isDisruption === true ? ending.message : null,
+      disruption: earlyEnd?.isDisruption === true ? earlyEnd.message : null,
       nowMillis: context.nowMillis,
     }).concat(
       isTerminalPhase(phase) ? [] : resizeConditions(pod, memory.size, {
@@ -116,19 +116,19 @@ function outcomeOf(
   pod: Pod,
   observed: Observed,
   statuses: ReadonlyMap<string, ContainerStatus>,
-  ending: EarlyEnd | null,
+  earlyEnd: EarlyEnd | null,
 ): Pick<PodStatus, "message" | "reason"> & { readonly phase: Phase } {
   const before = pod.status?.phase;
   // A final phase never changes, whatever happens to the containers.
   if (isTerminalPhase(before)) return { phase: before };
   const isRunning = observed.containers.some((one) => one.state === "running");
-  if (ending !== null && !isRunning) {
-    return { phase: "Failed", reason: ending.reason, message: ending.message };
+  if (earlyEnd !== null && !isRunning) {
+    return { phase: "Failed", reason: earlyEnd.reason, message: earlyEnd.message };
   }
   const isDeleted = pod.metadata.deletionTimestamp !== undefined;
   const phase = phaseOf(pod, {
     statuses,
-    isEnding: isDeleted || ending !== null,
+    isEnding: isDeleted || earlyEnd !== null,
     awaitsRestart: awaitedRestarts(pod, observed),
     observed,
   });

@@ -11,7 +11,7 @@ import type { KnownPod } from "../known_pod.ts";
 import { recordContainer } from "../perform_context.ts";
 import type { PodPlan } from "../plan_pod.ts";
 import type { PodApi } from "../pod_api.ts";
-import type { Observed } from "../pod_state.ts";
+import type { Observed } from "../pod_containers.ts";
 import type { PodSyncParts } from "../pod_sync_parts.ts";
 import { endedConditions, resizeNotes } from "../resize/resize_status.ts";
 import { NO_RUNTIME_STATE } from "../runtime_view.ts";

@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { container, NOW, pod, sandbox } from "../../../tests/fakes/pod_fixtures.ts";
 import type { KubeObject } from "../../api/meta.ts";
-import { containersOf, type Observed } from "../pod_state.ts";
+import { containersOf, type Observed } from "../pod_containers.ts";
 import { newPodMemory } from "../pod_memory.ts";
 import { newBackOffs } from "./container_status.ts";
 import type { Container } from "../runtime_port.ts";

@@ -7,7 +7,7 @@
 import { dirname, join } from "node:path";
 import type { Container as ContainerSpec, Pod } from "../../api/types.ts";
 import { readFully, readLogTail } from "../logs/read_log.ts";
-import { containersOf, ephemeralContainersOf, type Observed } from "../pod_state.ts";
+import { containersOf, ephemeralContainersOf, type Observed } from "../pod_containers.ts";
 import { containerLogPath, podLogDirectory } from "../container_config/runtime_config.ts";
 import type { Container, ContainerConfig } from "../runtime_port.ts";
 import { podDirectory } from "../volumes/pod_volumes.ts";
