@@ -40,7 +40,7 @@ export async function loadExperiment(
   const workloads: WorkloadFacts[] = [];
   for (const entry of experiment.workloads) {
     const sampling = await loadEntry(entry, seeds);
-    experiments.push({ ...sampling, policies, seeds, isStrict: true, isQuiet });
+    experiments.push({ ...sampling, policies, seeds, isQuiet });
     const { name, origin, quotas, heldOut } = entry;
     const facts = { name, origin, quotas, source: sourceOf(entry) };
     const settings = heldOut ? { "held out": true } : undefined;

@@ -17,8 +17,6 @@ const STEP_LIMIT_MILLIS = 60_000;
 export interface WorkloadExperiment extends Sampling {
   readonly policies: readonly PolicySource[];
   readonly seeds: readonly number[];
-  /** True if a score outside of 0..100 fails the policy; otherwise it is clamped, with a warning. */
-  readonly isStrict?: boolean;
   /** True if messages of policies are discarded; otherwise they go to the standard error. */
   readonly isQuiet?: boolean;
   /** True if results keep the times of each pod. */
@@ -57,7 +55,7 @@ export async function runTask(
   observers: Pick<SeedInput, "watch" | "onProgress"> = {},
 ): Promise<RunResult> {
   using _console = divertConsole(experiment.isQuiet);
-  const seen = experiment.isStrict ? undefined : new SeenScores();
+  const seen = new SeenScores();
   const { stepLimitMillis = STEP_LIMIT_MILLIS } = experiment;
   // The process of a Python policy has its own limit.
   const isLimited = source.kind === "module"
@@ -82,7 +80,7 @@ export async function runTask(
     timeline: seed === experiment.seeds[0],
     pods: experiment.hasPodTimes,
   });
-  const warnings = [seen?.warning ? `policy ${source.name}: ${seen.warning}` : "", note]
+  const warnings = [seen.warning ? `policy ${source.name}: ${seen.warning}` : "", note]
     .filter((line) => line !== "");
   if (warnings.length === 0) return result;
   return { ...result, warnings: [...result.warnings ?? [], ...warnings] };

@@ -60,16 +60,21 @@ Deno.test("each run has a fresh policy, whose messages stay out of the results",
     assert.doesNotMatch(compared, /loaded|scoring/);
   }));
 
-Deno.test("a score out of range fails an experiment, and is a warning in simulate", () =>
+Deno.test("a score out of range fails the policy, in a simulation and in an experiment", () =>
   withExperiment(async (directory) => {
     const at = (path: string) => join(directory, path);
     await writeFiles(directory, {
       "big.yaml": experiment("big.ts, fgd, random", "1..2"),
       "big.ts": "export default { score: (pod, node) => node.freeCpuMilli };",
     });
-    const warned = await balsa("simulate", ...workloadFlags(directory), "--policy", at("big.ts"));
-    assert.equal(warned.code, 0);
-    assert.match(warned.stderr, /^policy big: scores such as 32000 were clamped to 0\.\.100.*\n$/);
+    const simulated = await balsa(
+      "simulate",
+      ...workloadFlags(directory),
+      "--policy",
+      at("big.ts"),
+    );
+    assert.equal(simulated.code, 1);
+    assert.match(simulated.stderr, /big.* from 0 to 100, not 32000/);
     const { code, stderr } = await balsa("experiment", "run", at("big.yaml"), "--out", at("out"));
     assert.equal(code, 1);
     assert.match(stderr, /policy big failed on a.* from 0 to 100, not 32000/);

@@ -1,4 +1,4 @@
-/** Finds scores that the scheduler changes without notice: it clamps and truncates them. */
+/** Rejects scores that the scheduler would clamp, and finds those that it truncates to 0. */
 import { createCustomPolicy, describeError } from "../../../../scheduler/mod.ts";
 import type { Plugin, SchedulingPolicy } from "../../../../scheduler/mod.ts";
 
@@ -7,39 +7,33 @@ const ROUNDING = 1e-6;
 
 /** The scores that a run has seen so far. */
 export class SeenScores {
-  #clamped: number | undefined;
   #highest = 0;
   #hasFraction = false;
 
-  add(score: number, isInRange: boolean): void {
-    if (!isInRange) this.#clamped ??= score;
+  add(score: number): void {
     if (score > this.#highest) this.#highest = score;
     if (score > 0 && score < 1) this.#hasFraction = true;
   }
 
-  /** null = none. */
+  /** Not a failure, because a valid policy has such scores in a nearly empty cluster; null = none. */
   get warning(): string | null {
-    const isTruncated = this.#hasFraction && this.#highest <= 1;
-    if (this.#clamped === undefined && !isTruncated) return null;
-    const change = this.#clamped === undefined
-      ? "all scores were between 0 and 1, and were truncated to integers of 0..100"
-      : `scores such as ${this.#clamped} were clamped to 0..100`;
-    return `${change}, which makes different nodes equal; scale the scores to that range`;
+    if (!this.#hasFraction || this.#highest > 1) return null;
+    return "all scores were between 0 and 1, and were truncated to integers of 0..100, which " +
+      "makes different nodes equal; scale the scores to that range";
   }
 }
 
 /**
- * @param seen receives each score; absent = one out of range is a failure, too
+ * @param seen receives each valid score
  * @returns a function that returns a valid score, and throws for another one
  */
 export function scoreCheckOf(seen?: SeenScores): (score: number) => number {
   return (value) => {
-    const isNumber = typeof value === "number" && !Number.isNaN(value);
-    const isInRange = isNumber && value >= -ROUNDING && value <= 100 + ROUNDING;
-    if (isNumber && seen) seen.add(value, isInRange);
-    else if (!isInRange) {
+    const isValid = typeof value === "number" && value >= -ROUNDING && value <= 100 + ROUNDING;
+    if (!isValid) {
       throw new Error(`score must be a number from 0 to 100, not ${Deno.inspect(value)}`);
     }
+    seen?.add(value);
     return value;
   };
 }

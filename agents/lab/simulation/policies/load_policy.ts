@@ -148,7 +148,7 @@ function nameApart(sources: readonly PolicySource[]): PolicySource[] {
 
 /**
  * Each call evaluates a module again: call it for each run, so that no state is carried over.
- * @param seen receives each score; absent = one outside of 0..100 is a failure
+ * @param seen receives each score
  * @param seed of the run
  * Errors: rejects with StartupError if a module is not a policy.
  */
