@@ -18,7 +18,7 @@ import {
 } from "../../../scheduler/mod.ts";
 import { garbageLimit } from "../../machine/collect_garbage.ts";
 import { Admission } from "./engine/admission.ts";
-import { boundsOf } from "./engine/bounds.ts";
+import { boundsOf, hasBounds } from "./engine/bounds.ts";
 import { type ClusterMeans, ClusterMeter, hasKnownPower } from "./engine/cluster_meter.ts";
 import { Departures } from "./engine/departures.ts";
 import {
@@ -31,18 +31,18 @@ import {
 import { type GpuSample, GpuSampler } from "./engine/gpu_samples.ts";
 import { JobSettingsLog } from "./model/job_settings.ts";
 import type { LoadedModel, OwnMetrics } from "./model/loaded_model.ts";
-import { type NodeSwitch, ownMetricsOf } from "./model/own_metrics.ts";
+import { ownMetricsOf } from "./model/own_metrics.ts";
 import { Speeds } from "./model/speeds.ts";
 import { jobKeyOf } from "./model/views.ts";
 import { PodTimes, type TimesResult } from "./engine/pod_times.ts";
 import type { Policy } from "./policies/policies.ts";
-import { RecordedPods } from "./engine/recorded_pods.ts";
-import { livesOfTrace, type PodLives, type RecordedResult } from "./engine/pod_lives.ts";
+import { NodeChanges } from "./engine/node_changes.ts";
+import type { PodLives, RecordedResult } from "./engine/pod_lives.ts";
 import { type Sampling, workloadOf } from "../workloads/changes/resample.ts";
 import { hasGpus } from "../workloads/changes/whole_gpus.ts";
 import { gpuMilliOf, type SimulatedPod, type Workload } from "../workload.ts";
 import { Arrivals } from "./engine/arrivals.ts";
-import { openDispatcher, workloadFor } from "./engine/open_dispatcher.ts";
+import { openDispatcher, openLives, queueFor, workloadFor } from "./engine/choose_parts.ts";
 import { MAX_TIMER_STEPS, TimerGuard } from "./engine/timer_guard.ts";
 
 export interface RunInput {
@@ -91,7 +91,7 @@ export interface RunResult extends TimesResult, RecordedResult {
   readonly energyKwh?: number;
   /** Error in the policy itself, "" = none. */
   readonly problem: string;
-  /** Problems of controllers, and clamped scores; absent = none. */
+  /** Problems of controllers, and truncated scores; absent = none. */
   readonly warnings?: readonly string[];
   /** The last node of each pod, by its index in the workload; "" = none. */
   readonly placements: readonly string[];
@@ -110,8 +110,6 @@ const FEW_NODES = 32;
 /** Ends of pods between two checks of the garbage that they leave, and the amount that can stay. */
 const COLLECTION_PODS = 2 ** 14;
 const GARBAGE_BYTES = 2 ** 28;
-/** Retries without a cause would cost the whole queue at each event. */
-const RECORDED_QUEUE = { patienceMs: Infinity, refreshesPerSecond: 0, isByArrival: true } as const;
 const PROGRESS_STEPS = 4096;
 
 const typicalByPods = new WeakMap<Workload["pods"], readonly TypicalPod[]>();
@@ -149,6 +147,10 @@ function hasMetrics(model?: LoadedModel): model is LoadedModel {
   return Object.keys(model?.metrics ?? {}).length > 0;
 }
 
+/**
+ * In each step, the dispatcher first selects events through `DueEvents`, and the run reports each to
+ * it. Then it schedules, and reports its decisions through `RunState`.
+ */
 class Run implements RunState, DueEvents {
   readonly workload: Workload;
   readonly scheduler: Scheduler;
@@ -169,12 +171,10 @@ class Run implements RunState, DueEvents {
   readonly #speeds: Speeds | null;
   /** Jobs for which the ends of this step have made room in their quotas. */
   readonly #admitted: (readonly number[])[] = [];
-  readonly #switches: NodeSwitch[] = [];
+  readonly #nodes: NodeChanges;
   readonly #settings = new JobSettingsLog();
   readonly #timers = new TimerGuard(() => this.#measure());
   readonly #limitGarbage = garbageLimit(GARBAGE_BYTES);
-  /** Index of the next change of a node. */
-  #change = 0;
   #steps = 0;
   #arrived = 0;
   #ended = 0;
@@ -194,21 +194,20 @@ class Run implements RunState, DueEvents {
     this.#admission = new Admission(workload);
     this.#times = new PodTimes(workload, input.hasHistory || hasMetrics(model));
     this.#arrivals = new Arrivals(workload);
-    this.#lives = workload.isRecorded
-      ? new RecordedPods(this, this.#departures, this.#times, this.#placements)
-      : livesOfTrace(workload, this.#times);
+    this.#lives = openLives(this, this.#departures, this.#times, this.#placements);
     this.#speeds = model?.hasSpeed ? new Speeds(this, model, this.#settings) : null;
     const onProblem = (message: string) => void (this.#problem ||= message);
     const profile = policy.profile({ typicalPods, onProblem, isPreemptive: workload.isPreemptive });
     const isSmall = workload.nodes.length + (workload.nodeChanges?.length ?? 0) <= FEW_NODES;
     const shareColumns = !isSmall || profile.plugins !== undefined;
-    const queue = workload.isRecorded ? RECORDED_QUEUE : { messageAgeMs: Infinity };
+    const queue = queueFor(workload);
     this.scheduler = new Scheduler({ profiles: [profile], seed, shareColumns, queue });
     this.profile = this.scheduler.profiles.get(PROFILE)!;
     this.#dispatcher = openDispatcher(this, policy, model);
     this.#sampler = hasGpus(workload) ? new GpuSampler(this.scheduler, typicalPods) : null;
     const start = workload.pods[0]?.arrivalMillis ?? 0;
     this.#meter = new ClusterMeter(this.scheduler, start, this.#sampler);
+    this.#nodes = new NodeChanges(this, this.#meter);
   }
 
   toEnd(): RunResult {
@@ -230,7 +229,7 @@ class Run implements RunState, DueEvents {
     const { pods } = this.workload;
     const event = Math.min(
       this.#arrivals.nextMillis,
-      this.#nextChangeMillis(),
+      this.#nodes.nextMillis,
       this.#departures.nextMillis,
     );
     const now = Math.min(event, this.#dispatcher.wakeMillis, this.#speeds?.nextMillis ?? Infinity);
@@ -277,13 +276,13 @@ class Run implements RunState, DueEvents {
 
   /** A rejection is reported to the policy, and can admit other jobs, so it causes another call. */
   schedule(now: number): void {
-    const switches = this.#switches.length;
+    const switches = this.#nodes.switches.length;
     while (!this.#isAborted) {
       const rejected = this.#rejected;
       this.#abortFor(this.#dispatcher.schedule(now));
       if (this.#rejected === rejected) break;
     }
-    if (this.#switches.length > switches) this.#meter.reset();
+    if (this.#nodes.switches.length > switches) this.#meter.reset();
     if (this.#speeds !== null && !this.#isAborted) this.#applySpeeds(this.#speeds, now);
   }
 
@@ -300,10 +299,6 @@ class Run implements RunState, DueEvents {
     }
   }
 
-  #nextChangeMillis(): number {
-    return this.workload.nodeChanges?.[this.#change]?.atMillis ?? Infinity;
-  }
-
   #describeStuck(now: number): string {
     const cause = now === this.#speeds?.nextMillis ? " or a limit of a speed" : "";
     return `the policy's timer${cause} fired ${MAX_TIMER_STEPS} times until ${
@@ -318,17 +313,8 @@ class Run implements RunState, DueEvents {
 
   /** Pods of a removed node are scheduled again. */
   changeNode(now: number): boolean {
-    if (this.#nextChangeMillis() !== now) return false;
-    const { name, node } = this.workload.nodeChanges![this.#change++];
-    const { table } = this.scheduler;
-    const row = table.rowOf(name);
-    const lost = node === null && row >= 0 ? [...table.podsAt(row)] : [];
-    if (node === null) this.scheduler.removeNode(name, now);
-    else this.scheduler.setNode(node, now);
-    if (node === null || row < 0) {
-      this.#switches.push({ name, atMillis: now, isOn: node !== null });
-      this.#meter.switchedOff.delete(name);
-    }
+    if (this.#nodes.nextMillis !== now) return false;
+    const { name, lost } = this.#nodes.applyNext();
     this.#speeds?.nodeChanged(name);
     this.#dispatcher.nodeChanged(name, lost, now);
     this.#meter.reset();
@@ -396,9 +382,7 @@ class Run implements RunState, DueEvents {
   }
 
   setPower(name: string, power: Power, now: number): void {
-    this.#switches.push({ name, atMillis: now, isOn: power !== "off" });
-    if (power === "off") this.#meter.switchedOff.add(name);
-    else this.#meter.switchedOff.delete(name);
+    this.#nodes.setPower(name, power, now);
   }
 
   setEnd(at: number, atMillis: number): void {
@@ -446,7 +430,7 @@ class Run implements RunState, DueEvents {
     const record = {
       workload,
       pods: jobs!.pods!,
-      switches: this.#switches,
+      switches: this.#nodes.switches,
       settings: this.#settings,
     };
     const metrics = this.#problem === ""
@@ -502,9 +486,7 @@ class Run implements RunState, DueEvents {
       isSampled: workload.isSampled ?? false,
       isUntimed: workload.isUntimed ?? false,
     };
-    // The bounds assume the durations of the trace.
-    const canGrow = workload.pods.some(({ isExtra }) => isExtra);
-    if (this.#speeds !== null || workload.isRecorded || canGrow) return result;
+    if (this.#speeds !== null || !hasBounds(workload)) return result;
     const neverPlaced = workload.pods.length - this.#ended - this.scheduler.table.placedCount;
     return { ...result, bounds: boundsOf(workload, { ...result, unschedulable: neverPlaced }) };
   }

@@ -14,6 +14,11 @@ interface Course {
 /** Sets of GPU models are enumerated. */
 const MAX_MODELS = 14;
 
+/** The bounds assume that each pod runs for the duration in its trace. */
+export function hasBounds({ isRecorded, pods }: Workload): boolean {
+  return !isRecorded && !pods.some(({ isExtra }) => isExtra);
+}
+
 /** @returns bounds by the name of the metric; none where only its range, such as 0, is known */
 export function boundsOf(workload: Workload, course: Course): Record<string, number> {
   const { nodes, nodeChanges = [], pods, isUntimed } = workload;

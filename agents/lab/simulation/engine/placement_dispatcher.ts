@@ -1,10 +1,9 @@
 /**
  * Schedules for a policy that only filters and scores: the scheduler places gangs and preempts as in
- * a cluster. Rejected jobs wait in a `Backlog` instead of the scheduler's queue, without backoff.
+ * a cluster. A subclass decides where pods wait.
  */
 import {
   type Action,
-  Backlog,
   type Costs,
   DEFAULT_COSTS,
   doneAt,
@@ -23,22 +22,17 @@ import {
   indexOf,
   type Overlooked,
   type RunState,
-  uidOf,
 } from "./dispatcher.ts";
-import { findOverlookedIn } from "./run_checks.ts";
 
 const NO_PODS: readonly number[] = [];
 
-export class PlacementDispatcher implements Dispatcher {
+export abstract class PlacementDispatcher implements Dispatcher {
   readonly wakeMillis = Infinity;
   evictedJobs = 0;
   protected readonly run: RunState;
-  readonly #backlog: Backlog;
   /** null = a stopped pod starts over, without a delay. */
   readonly #costs: Costs | null;
   readonly #progress = new Map<number, Progress>();
-  /** If false, only the table and the plugins know the pods. */
-  #hasUsedQueue = false;
   /** By the first pod of an elastic job, those that it does not request. They only end with it. */
   readonly #extras = new Map<number, readonly number[]>();
 
@@ -47,9 +41,15 @@ export class PlacementDispatcher implements Dispatcher {
     const { costs } = run.workload;
     this.run = run;
     for (const node of run.workload.nodes) run.scheduler.setNode(node, 0);
-    this.#backlog = new Backlog(run.scheduler.table, run.profile);
     this.#costs = costs === undefined && !hasSpeeds ? null : { ...DEFAULT_COSTS, ...costs };
   }
+
+  abstract schedule(nowMillis: number): string;
+  abstract findOverlooked(): Overlooked;
+  /** @param pods of one job, which wait from now on */
+  protected abstract enqueue(pods: readonly PodRow[], nowMillis: number): void;
+  /** Takes a pod out of the scheduler. */
+  protected abstract remove(at: number, nowMillis: number): void;
 
   /** As in a cluster: one change of a node, the ends, the jobs that these release, one arrival. */
   takeEvents(due: DueEvents, nowMillis: number): void {
@@ -63,10 +63,6 @@ export class PlacementDispatcher implements Dispatcher {
 
   submit(job: readonly number[], nowMillis: number): void {
     this.enqueue(this.#requested(job).map((at) => this.run.rowOf(at)), nowMillis);
-  }
-
-  protected enqueue(pods: readonly PodRow[], _nowMillis: number): void {
-    this.#backlog.add(pods);
   }
 
   end(at: number, nowMillis: number): void {
@@ -84,16 +80,7 @@ export class PlacementDispatcher implements Dispatcher {
   }
 
   nodeChanged(_name: string, lost: readonly PodRow[], nowMillis: number): void {
-    this.#backlog.nodeChanged();
     for (const pod of lost) this.#startOver(pod, nowMillis, "failure");
-  }
-
-  schedule(nowMillis: number): string {
-    this.#backlog.schedule((waiting) => {
-      const pods = this.#startingAt(waiting, nowMillis);
-      return this.#needsQueue(pods) ? this.#attempt(pods, nowMillis) : this.#place(pods, nowMillis);
-    });
-    return "";
   }
 
   setSpeed(running: readonly number[], speed: number, nowMillis: number): void {
@@ -113,79 +100,6 @@ export class PlacementDispatcher implements Dispatcher {
     return reachOf(this.#progress.get(at)!, workMillis);
   }
 
-  findOverlooked(): Overlooked {
-    const found = findOverlookedIn(this.run, this.#backlog.heads());
-    return { problem: found && `internal error of the simulation: ${found}`, warning: "" };
-  }
-
-  /** Preemption spares the pods that started earlier. A pod starts when it is placed. */
-  #startingAt(pods: readonly PodRow[], now: number): readonly PodRow[] {
-    const { profile: { preemption, groupPreemption }, workload } = this.run;
-    if (!preemption && !groupPreemption) return pods;
-    // From 1, because 0 means that a pod has not started.
-    const startMs = 1 + now - workload.pods[0].arrivalMillis;
-    return pods.map((pod) => ({ ...pod, startMs }));
-  }
-
-  /** Gates and preemption are the work of the scheduler's queue. */
-  #needsQueue(pods: readonly PodRow[]): boolean {
-    const { profile: { preemption, groupPreemption }, scheduler: { table } } = this.run;
-    return pods.some(({ template: { spec } }) =>
-      spec.schedulingGates.length > 0 ||
-      ((preemption || groupPreemption) && table.lowestPriority < spec.priority)
-    );
-  }
-
-  /** Places all pods or none. @returns the plugins that rejected one; null = none did */
-  #place(pods: readonly PodRow[], now: number): ReadonlySet<string> | null {
-    const { profile, scheduler: { placer } } = this.run;
-    const nodeNames: string[] = [];
-    for (const pod of pods) {
-      const { decision } = placer.decide({ pod, profile });
-      if (decision.kind !== "placed") {
-        nodeNames.forEach((_, index) => placer.unreserve(pods[index].uid));
-        // The scheduler searches other placements if the earlier pods might be in the way.
-        const { template } = pod;
-        const isCoupled = template.spec.requiredAffinity.length > 0 && pods.length > 1;
-        if (isCoupled || template !== pods[0].template) return this.#attempt(pods, now);
-        return decision.kind === "noNodes" ? new Set() : decision.diagnosis.plugins;
-      }
-      placer.reserve({ pod, profile }, decision.nodeName);
-      nodeNames.push(decision.nodeName);
-    }
-    nodeNames.forEach((nodeName, index) => this.#start(pods[index], nodeName, now));
-    return null;
-  }
-
-  /**
-   * Evictions free resources immediately, so the job that caused them is retried. Its victims are
-   * tried only after that: otherwise they could take the room again, without end.
-   */
-  #attempt(pods: readonly PodRow[], now: number): ReadonlySet<string> | null {
-    const { scheduler, profile } = this.run;
-    const [{ group, uid }] = pods;
-    this.#hasUsedQueue = true;
-    if (group !== "") scheduler.setGroup(group, { minCount: pods.length }, now);
-    for (const pod of pods) scheduler.setPending(pod, profile.schedulerName, now);
-    this.#plan(now);
-    if (scheduler.table.pod(uid) !== undefined) return null;
-    const { rejectedBy } = scheduler.queue.find(uid)!.entry;
-    for (const pod of pods) scheduler.removePod(pod.uid, now);
-    return rejectedBy;
-  }
-
-  /** Decides until the queue has no pod to try. */
-  #plan(now: number): void {
-    const { scheduler } = this.run;
-    for (let hasChanged = true; hasChanged;) {
-      hasChanged = false;
-      for (const action of scheduler.plan(now, Infinity)) {
-        this.perform(action, now);
-        hasChanged ||= action.kind === "reject" && action.victims.length > 0;
-      }
-    }
-  }
-
   #evict(victim: PodRow, now: number): void {
     const { scheduler, workload } = this.run;
     const at = indexOf(victim.uid);
@@ -203,14 +117,14 @@ export class PlacementDispatcher implements Dispatcher {
     const { entry, nodeName } = action;
     const pod = this.asStarted(entry.pod);
     this.run.scheduler.setAssigned(pod, nodeName, now);
-    this.#start(pod, nodeName, now);
+    this.start(pod, nodeName, now);
   }
 
   protected asStarted(pod: PodRow): PodRow {
     return pod;
   }
 
-  #start({ uid }: PodRow, nodeName: string, now: number): void {
+  protected start({ uid }: PodRow, nodeName: string, now: number): void {
     const at = indexOf(uid);
     const work = this.run.workload.pods[at].durationMillis ?? Infinity;
     this.run.start(at, now, nodeName);
@@ -240,12 +154,5 @@ export class PlacementDispatcher implements Dispatcher {
     const after = stopped(before, now, reason, this.#costs);
     this.#progress.set(at, after);
     return doneAt(before, now) - after.doneMillis;
-  }
-
-  protected remove(at: number, now: number): void {
-    const uid = uidOf(at);
-    this.#backlog.release(this.run.scheduler.table.pod(uid)!.nodeName);
-    if (this.#hasUsedQueue) this.run.scheduler.removePod(uid, now);
-    else this.run.scheduler.placer.unreserve(uid);
   }
 }

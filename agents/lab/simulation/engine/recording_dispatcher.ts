@@ -3,14 +3,14 @@
  * queue, which keeps nominations while victims terminate.
  */
 import type { PodRow } from "../../../../scheduler/mod.ts";
-import { uidOf } from "./dispatcher.ts";
+import { type Overlooked, uidOf } from "./dispatcher.ts";
 import { PlacementDispatcher } from "./placement_dispatcher.ts";
 
 export class RecordingDispatcher extends PlacementDispatcher {
   #starts = 0;
 
   /** Decides one pod at a time, until the queue has none to try. */
-  override schedule(nowMillis: number): string {
+  schedule(nowMillis: number): string {
     for (let hasDecided = true; hasDecided;) {
       hasDecided = false;
       for (const action of this.run.scheduler.plan(nowMillis, 1)) {
@@ -21,7 +21,12 @@ export class RecordingDispatcher extends PlacementDispatcher {
     return "";
   }
 
-  protected override enqueue(pods: readonly PodRow[], nowMillis: number): void {
+  /** As in a cluster, a pod that fits can wait for its backoff. */
+  findOverlooked(): Overlooked {
+    return { problem: "", warning: "" };
+  }
+
+  protected enqueue(pods: readonly PodRow[], nowMillis: number): void {
     const { profile, scheduler } = this.run;
     for (const pod of pods) scheduler.setPending(pod, profile.schedulerName, nowMillis);
   }
@@ -31,7 +36,7 @@ export class RecordingDispatcher extends PlacementDispatcher {
     return { ...this.run.scheduler.table.pod(uid)!.pod, startMs: ++this.#starts };
   }
 
-  protected override remove(at: number, nowMillis: number): void {
+  protected remove(at: number, nowMillis: number): void {
     this.run.scheduler.removePod(uidOf(at), nowMillis);
   }
 }
