@@ -13,6 +13,16 @@ import { reportOf } from "./experiment_report.ts";
 import { filesBelow } from "../sources/files_below.ts";
 
 const MAX_LISTED = 10;
+/** Fields of a manifest that a version derives: its baselines, and how it reads the same inputs. */
+const OF_VERSION = [
+  "description",
+  "sources",
+  "assumptions",
+  "nodes",
+  "gpus",
+  "pods",
+  "skippedRows",
+];
 
 /**
  * @param part null = repeat all runs
@@ -45,9 +55,8 @@ export async function verifyCommand(
         "only that version can check the report, its comparisons and its figures",
     );
   }
-  // Other versions have other notes about the same inputs.
   const textOf = (it: object) =>
-    JSON.stringify(it, (key, value) => key === "assumptions" && !isPacked ? undefined : value);
+    JSON.stringify(it, (key, value) => !isPacked && OF_VERSION.includes(key) ? undefined : value);
   const current = { ...loaded.manifest, program, experiment };
   if (textOf(current) !== textOf(manifest)) {
     throw new StartupError(`${results} is not from the inputs, policies and seeds of ${pack}`);

@@ -411,6 +411,15 @@ Deno.test("an elastic job runs with its requested size, unless a policy resizes 
   }
 });
 
+Deno.test("an elastic job can request more pods than fit, if its least number does", async () => {
+  const jobs = (least: number) => ["arrival,duration,gpus,pods,min_pods", `0,100,16,16,${least}`];
+  const policies = [moduleOf(`schedule(cluster) {
+    for (const change of cluster.changes) if (change.kind === "arrival") cluster.start(change.job, 8);
+  }`)];
+  assert.equal(await makespanOf(GPU_NODE, jobs(4), { policies }), 200);
+  await assert.rejects(makespanOf(GPU_NODE, jobs(9), { policies }), /no room for 9 pods/);
+});
+
 Deno.test("pods that ran before a recording count in no waiting or completion time", async () => {
   const trace = await ownWorkload(["sn,cpu_milli", "n,3000"], [
     "name,creation_time,deletion_time",

@@ -49,7 +49,10 @@ export function withDistinctNames(
       const reason =
         `${kind} ${metadata?.name ?? "without a name"} is replaced by line ${line} of ` +
         `${file}; to keep both, give them other names or generateName`;
-      skip({ file: earlier.file, line: earlier.line, reason });
+      // Files often repeat a Namespace, and dumps overlap. Other copies can be meant as more work.
+      const isCounted = kind === "Node" || kind === "Pod" || spec?.template || spec?.jobTemplate;
+      const isExpected = !isCounted || Boolean(metadata?.uid);
+      skip({ file: earlier.file, line: earlier.line, reason, ...isExpected && { isExpected } });
     }
     distinct.set(key, { file, line, object });
   }

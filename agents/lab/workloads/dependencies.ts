@@ -76,6 +76,38 @@ export class Dependencies {
   }
 }
 
+/** Lets all pods arrive and end. @returns those that wait for a cycle, or are in one */
+function blockedPods(pods: readonly SimulatedPod[], dependencies: Dependencies): SimulatedPod[] {
+  const gangs = Map.groupBy(pods.keys().filter((at) => pods[at].gang), (at) => pods[at].gang);
+  const arrived = [...pods.keys().filter((at) => dependencies.reach(at))];
+  const isArrived = new Uint8Array(pods.length);
+  const counts = new Map<string, number>();
+  for (const at of arrived) {
+    const { gang } = pods[at];
+    const job = gangs.get(gang) ?? [at];
+    isArrived[at] = 1;
+    if (gang && counts.set(gang, (counts.get(gang) ?? 0) + 1).get(gang)! < job.length) continue;
+    for (const pod of job) for (const next of dependencies.end(pod)) arrived.push(next);
+  }
+  return pods.filter((_, at) => !isArrived[at]);
+}
+
+/** For a published trace with cycles: the pods that they would block arrive at their own times. */
+export function withoutCycles<T extends Workload>(workload: T): T {
+  const { pods, assumptions = [] } = workload;
+  const dependencies = Dependencies.of(pods);
+  const blocked = new Set(dependencies && blockedPods(pods, dependencies));
+  if (blocked.size === 0) return workload;
+  const [{ name }] = blocked;
+  const note = `dependencies that contain a cycle (of ${blocked.size} pods, such as ${name}) ` +
+    "are ignored";
+  return {
+    ...workload,
+    pods: pods.map((pod) => blocked.has(pod) ? { ...pod, after: undefined } : pod),
+    assumptions: [...assumptions, note],
+  };
+}
+
 /**
  * @param isExcerpt true if the workload can lack pods that others name; they get a note then
  * Errors: throws StartupError for a cycle or an unknown name.
@@ -84,18 +116,9 @@ export function checkDependencies(workload: Workload, isExcerpt = false): Worklo
   const { pods, assumptions = [] } = workload;
   const dependencies = Dependencies.of(pods);
   if (dependencies === null) return workload;
-  const jobs = Map.groupBy(pods.keys(), (at) => pods[at].gang ?? at);
-  const arrived = [...pods.keys()].filter((at) => dependencies.reach(at));
-  const counts = new Map<string | number, number>();
-  for (const at of arrived) {
-    const key = pods[at].gang ?? at;
-    counts.set(key, (counts.get(key) ?? 0) + 1);
-    if (counts.get(key)! < jobs.get(key)!.length) continue;
-    for (const pod of jobs.get(key)!) for (const next of dependencies.end(pod)) arrived.push(next);
-  }
-  if (arrived.length < pods.length) {
-    const isArrived = new Set(arrived);
-    const { name, after } = pods.find((_, at) => !isArrived.has(at))!;
+  const [blocked] = blockedPods(pods, dependencies);
+  if (blocked !== undefined) {
+    const { name, after } = blocked;
     throw new StartupError(
       `pod ${name} can never arrive: its dependencies (${after!.join(", ")}) contain a cycle`,
     );

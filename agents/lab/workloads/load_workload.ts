@@ -103,7 +103,7 @@ function remedyFor({ kind }: WorkloadSource, missing: "nodes" | "pods"): string 
     case "trace":
       return "set --trace to all files of the trace, or to their directory";
     case "manifests": {
-      const command = "save a cluster with `kubectl get nodes,pods -A -o json`";
+      const command = "save a cluster with `kubectl get nodes,pods,pvc,pv -A -o json`";
       return missing === "nodes" ? `${command}, or set --nodes to a table of nodes` : command;
     }
     case "recording":

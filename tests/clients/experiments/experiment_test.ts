@@ -36,7 +36,7 @@ Deno.test("an experiment gives the same files at once, in parts, and from a pack
         "Balsa 1.",
         "invented",
         "(GFS)",
-        "A &#60;small",
+        "A &lt;small",
       ];
       for (const part of [...parts, "Spot pods that were evicted at least once"]) {
         assert(whole["report.html"].includes(part), part);
@@ -100,7 +100,9 @@ async function checkOtherVersion(pack: string): Promise<void> {
   const read = (name: string) => Deno.readTextFileSync(join(pack, name));
   const [runs, digests] = ["results/runs.jsonl", "SHA256SUMS"].map(read);
   // The report names the version, so it no longer follows from these runs.
-  const other = runs.replace(JSON.parse(runs.split("\n")[0]).program.sha256, sha256("other"));
+  const other = runs.replace(JSON.parse(runs.split("\n")[0]).program.sha256, sha256("other"))
+    .replace('"name":"built-in profile"', '"name":"earlier_baseline.ts"')
+    .replace(/"skippedRows":\d+/, '"skippedRows":7');
   await writeFiles(pack, {
     "results/runs.jsonl": other,
     "SHA256SUMS": digests.replace(sha256(runs), sha256(other)),

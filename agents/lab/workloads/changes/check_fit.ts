@@ -49,9 +49,9 @@ function roomOn(nodes: readonly NodeRow[]): HasRoom {
 
 /** @returns "" = it might fit */
 function problemOf(job: readonly SimulatedPod[], hasRoom: HasRoom): string {
-  const [{ name, gang = name, spec: own }] = job;
+  const [{ name, gang = name, spec: own, minPods }] = job;
   if (job.length === 1 && hasRoom(own, 1)) return "";
-  for (const [spec, { length }] of Map.groupBy(job, ({ spec }) => spec)) {
+  for (const [spec, { length }] of Map.groupBy(job.slice(0, minPods), ({ spec }) => spec)) {
     if (hasRoom(spec, length)) continue;
     const { requests: { cpuMilli, memoryBytes }, gpu } = spec;
     const amounts = `${cpuMilli / 1000} CPUs, ${Math.ceil(memoryBytes / 2 ** 20)} MiB and ` +

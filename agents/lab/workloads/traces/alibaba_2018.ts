@@ -68,6 +68,8 @@ const INVALID_SIZES = [-1, 101];
 export const alibaba2018: TraceFormat = {
   title: "Alibaba's cluster trace of 2018",
   tables: [MACHINES, CONTAINERS, TASKS],
+  // Long names of tasks are cut off, also within a number. Source: alibaba/clusterdata#136.
+  hasCycles: true,
   assumptions: [
     "a task arrives when it started in the cluster, but not before the tasks in its name have ended",
   ],

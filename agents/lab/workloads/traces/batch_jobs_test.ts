@@ -120,6 +120,17 @@ Deno.test("sacct: quotes are plain characters, and AllocTRES can be empty", asyn
   assert.match(trace.assumptions!.join(), /without AllocTRES, jobs have only the memory of ReqMem/);
 });
 
+Deno.test("sacct: without AllocTRES, a job without CPUs and run time never ran", async () => {
+  const { pods, skipped } = await readTraceFiles({
+    "sacct.txt": "JobID|Submit|Elapsed|AllocCPUS\n1|100|01:00|2\n2|100|00:00|0\n3|100|01:00|0",
+  });
+  assert.equal(pods.length, 1);
+  assert.deepEqual(skipped.map(({ reason, isExpected }) => [reason, isExpected]), [
+    ["job 2 never ran", true],
+    ["job 3 has no CPUs", undefined],
+  ]);
+});
+
 Deno.test("sacct: --workload selects a partition, and other columns get the command", async () => {
   const read = (workload: string) => readTraceFiles({ sacct: SACCT }, { ...WHOLE_TRACE, workload });
   assert.deepEqual((await read("cpu")).pods.map(({ name }) => name), ["9", "12"]);
@@ -232,11 +243,11 @@ Deno.test("SWF: on the user's nodes, a job that fits on none is a gang", async (
   assert.doesNotMatch(trace.assumptions!.join(), /one node/);
 });
 
-Deno.test("SWF: a job that has only lines for its parts is an error", async () => {
+Deno.test("SWF: a job that has only lines for its parts is counted as skipped", async () => {
   const { skipped } = await readTraceFiles({ "a.swf": SWF.replace(/^4 86400 0 90.*\n/m, "") });
   assert.deepEqual(skipped.at(-1), {
-    ...{ file: "a.swf", line: 8 },
-    reason: "job 4 has only lines for its parts; add one for the whole job",
+    ...{ file: "a.swf", line: 8, isExpected: true },
+    reason: "job 4 has only lines for its parts, so its run time is unknown",
   });
 });
 

@@ -7,6 +7,7 @@ import { gzipSync, zstdCompressSync } from "node:zlib";
 import { readTraceFiles, WHOLE_TRACE } from "../../../../tests/support/trace_files.ts";
 import { SeededRandom } from "../../random.ts";
 import type { LoadedTrace } from "./workload_builder.ts";
+import { checkDependencies } from "../dependencies.ts";
 
 const GIB = 2 ** 30;
 
@@ -309,6 +310,17 @@ Deno.test("Alibaba 2018: a task follows those in its name, and invalid sizes are
     ...["j/1", "j/2", "j/3,j/1,j/2", ""],
   ]);
   assert.deepEqual(skipped.map(({ isExpected }) => isExpected), [true, true]);
+});
+
+Deno.test("Alibaba 2018: tasks that a cycle would block arrive at their own times", async () => {
+  const tasks = ["M5_2_1,1,a", "R1_5,1,a", "R6_1,1,a", "M2,1,a", "R3_2,1,a", "M1_1,2,b"];
+  const trace = await readTraceFiles({
+    "batch_task.csv": tasks.map((it) => `${it},1,Terminated,1,2,100,1`).join("\n"),
+  });
+  const { pods, assumptions } = checkDependencies(trace, true);
+  assert.equal(pods.length, 7);
+  assert.deepEqual(pods.flatMap(({ name, after }) => after ? name : []), ["a-R3_2"]);
+  assert.match(assumptions!.join(), /contain a cycle \(of 5 pods, such as a-M5_2_1\) are ignored/);
 });
 
 Deno.test("the order of rows changes no trace, and no sample of it", async () => {

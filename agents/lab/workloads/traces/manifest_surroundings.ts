@@ -12,7 +12,7 @@ export const SURROUNDING_KINDS = ["Service", "PersistentVolumeClaim", "Persisten
 export class ManifestSurroundings {
   readonly #objects = new Map<string, KubeObject>();
   readonly #services: ReadonlyMap<string, KubeObject[]>;
-  /** The first pod for each kind of claims that need a cluster. */
+  /** The first problem for each kind of claims that need a cluster. */
   readonly #unsupported = new Map<string, string>();
   /** Without classes, an unbound claim is a rejection. */
   readonly #volumes: VolumeLookup = {
@@ -37,9 +37,7 @@ export class ManifestSurroundings {
   }
 
   get problems(): string[] {
-    return [...this.#unsupported].map(([what, name]) =>
-      `${what}, such as those of ${name}, need --with-controllers`
-    );
+    return [...this.#unsupported.values()];
   }
 
   /** @param source the pod itself, or the controller with its template */
@@ -47,7 +45,8 @@ export class ManifestSurroundings {
     const { needs } = resolveVolumes(pod, this.#volumes);
     const isBound = needs.rejection === "";
     if (!isBound || source.spec?.volumeClaimTemplates?.length) {
-      this.#report("the volumes of pods with an unbound or missing claim", pod);
+      const remedy = ", or their bound claims and volumes in the files (kubectl get pvc,pv -A)";
+      this.#report("the volumes of pods with an unbound or missing claim", pod, remedy);
     }
     if (pod.spec.resourceClaims?.length) this.#report("ResourceClaims", pod);
     const isOwn = source.kind === "Pod";
@@ -67,7 +66,9 @@ export class ManifestSurroundings {
     return this.#objects.get(`${kind} ${namespace}/${name}`) as T | undefined;
   }
 
-  #report(what: string, { metadata: { name = "" } }: Pod): void {
-    if (!this.#unsupported.has(what)) this.#unsupported.set(what, name);
+  #report(what: string, { metadata: { name = "" } }: Pod, remedy = ""): void {
+    if (this.#unsupported.has(what)) return;
+    const problem = `${what}, such as those of ${name}, need --with-controllers${remedy}`;
+    this.#unsupported.set(what, problem);
   }
 }

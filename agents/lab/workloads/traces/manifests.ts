@@ -134,7 +134,8 @@ export function toWorkload(
       groups.set(`${namespace}/${name}`, encodeGroup(object as PodGroup));
     } else if (isController(object.kind)) {
       const { pod, ...copies } = podsOf(object as Replicated);
-      addPods(pods, classes.admit(pod), copies, specOf, skip);
+      // The template of an earlier ReplicaSet can name classes and claims that are gone.
+      if (copies.count > 0) addPods(pods, classes.admit(pod), copies, specOf, skip);
     } else if (!["PriorityClass", ...SURROUNDING_KINDS].includes(object.kind ?? "")) {
       if (object.kind) omit(`a ${object.kind} has no part in scheduling`);
       else skip("the document has no kind");

@@ -1,5 +1,6 @@
 /** Tests that pods of manifests get the times and constraints that a cluster would give them. */
 import assert from "node:assert/strict";
+import { checkSkipped } from "../describe_skipped.ts";
 import { loadWorkload } from "../load_workload.ts";
 import { readManifests } from "./manifests.ts";
 
@@ -59,6 +60,18 @@ Deno.test("pods are spread and follow bound volumes; other claims are rejected",
   assert.deepEqual(db.spec.volumes.boundTerms[0][0].expressions[0].values, ["b"]);
   assert.throws(() => read(podOf("fresh")), /such as those of fresh, need --with-controllers/);
   assert.deepEqual(skipped.map(({ reason }) => reason), ["done has finished"]);
+});
+
+Deno.test("repeated Namespaces, overlapping dumps and ReplicaSets without pods are no errors", () => {
+  const namespace = objectOf("v1", "Namespace", "name: a", "");
+  const pod = objectOf("v1", "Pod", "name: p, uid: u", `spec: {${CONTAINERS}}`);
+  const gone = "priorityClassName: x, volumes: [{name: v, persistentVolumeClaim: {claimName: x}}]";
+  const spec = `spec: {replicas: 0, template: {spec: {${CONTAINERS}, ${gone}}}}`;
+  const earlier = objectOf("apps/v1", "ReplicaSet", "name: r", spec);
+  const { pods, skipped } = read(namespace, pod, namespace, pod, earlier);
+  assert.equal(pods.length, 1);
+  checkSkipped(skipped);
+  assert.throws(() => checkSkipped(read(earlier, earlier).skipped), /ReplicaSet r is replaced/);
 });
 
 Deno.test("generateName gives each object its own name, which is the same in each run", () => {

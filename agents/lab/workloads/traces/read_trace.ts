@@ -2,6 +2,7 @@
 import { basename } from "node:path";
 import type { NodeRow } from "../../../../scheduler/mod.ts";
 import { StartupError } from "../../../machine/startup_error.ts";
+import { withoutCycles } from "../dependencies.ts";
 import { acme } from "./acme.ts";
 import { alibaba2018 } from "./alibaba_2018.ts";
 import { alibabaAsi } from "./alibaba_asi.ts";
@@ -73,7 +74,8 @@ export async function readTrace(
   builder.isAsPublished = !ownNodes && machines === null;
   await format.read({ files, builder, machines, workload, ownNodes });
   const assumptions = [...format.assumptions ?? [], ...builder.notes];
-  return { ...builder.finish(), ...(assumptions.length > 0 && { assumptions }) };
+  const trace = { ...builder.finish(), ...(assumptions.length > 0 && { assumptions }) };
+  return format.hasCycles ? withoutCycles(trace) : trace;
 }
 
 /**

@@ -129,8 +129,10 @@ function jobOf(row: Row, { builder }: TraceInput): SlurmJob | null {
   const startMillis = recorded ??
     (optionalTime(row, "end") ?? eligibleMillis + durationMillis) - durationMillis;
   // A job that is cancelled in the queue gets that time as its start.
-  const isUnallocated = row.has("alloctres") && row.text("alloctres") === "" &&
-    durationMillis === 0;
+  const isUnallocated = durationMillis === 0 &&
+    (row.has("alloctres")
+      ? row.text("alloctres") === ""
+      : firstOf(row, "ncpus", "alloccpus") === "0");
   if (isUnallocated || row.text("nodelist") === "None assigned") {
     throw new Omitted(`job ${name} never ran`);
   }

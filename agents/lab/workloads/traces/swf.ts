@@ -44,8 +44,9 @@ export const swf: TraceFormat = {
     await readLog(file, log, builder);
     const { header, overdue, whole, parts } = log;
     for (const [job, line] of parts) {
-      const reason = `job ${job} has only lines for its parts; add one for the whole job`;
-      if (!whole.has(job)) builder.skip({ file, line, reason });
+      // UniLu's log of Gaia has such lines for the jobs that had not ended.
+      const reason = `job ${job} has only lines for its parts, so its run time is unknown`;
+      if (!whole.has(job)) builder.skip({ file, line, reason, isExpected: true });
     }
     if (overdue > 0) {
       builder.notes.add(

@@ -14,6 +14,8 @@ export interface TraceFormat {
   readonly hasWorkloads?: true;
   /** True if it lacks its nodes, so that `machines` of its input applies. */
   readonly lacksNodes?: true;
+  /** True if its published dependencies have cycles. */
+  readonly hasCycles?: true;
   /** Errors: rejects with StartupError, TextFileError, SyntaxError. */
   readonly read: (input: TraceInput) => Promise<void>;
 }
