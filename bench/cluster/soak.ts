@@ -11,6 +11,7 @@ import { JSON_FLAG, readFlags } from "../harness/flags.ts";
 import { type DataItem, printTable, writeResult } from "../harness/result.ts";
 import { Churn, sleep } from "./soak_churn.ts";
 import { SoakCluster } from "./soak_cluster.ts";
+import { timeFixedWork } from "./soak_fixed_work.ts";
 import { Life } from "./soak_life.ts";
 import { formatPlot } from "./soak_plot.ts";
 import { CYCLE_ROUNDS, evaluateSoak, MIN_ROUNDS, type Round, type Usage } from "./soak_verdict.ts";
@@ -57,6 +58,8 @@ async function soak(signal: AbortSignal): Promise<void> {
   await churn.start();
   const startMillis = performance.now();
   for (let at = 0; at < options.minutes + options.restMinutes && !signal.aborted; at++) {
+    // It runs beside the round's load, because the host's speed also varies within a minute.
+    const fixedWork = timeFixedWork().catch(report);
     if (at < options.minutes) {
       await cluster.setOutage(Math.floor(3 * at / CYCLE_ROUNDS) % 3 === 1).catch(report);
       // Pods of Jobs would wait for the garbage collector if the tenant's node left under them.
@@ -67,10 +70,11 @@ async function soak(signal: AbortSignal): Promise<void> {
         churn.changeAll().catch(report),
       ]);
     } else if (at === options.minutes) await churn.remove().catch(report);
+    const fixedWorkCpu = await fixedWork ?? null;
     await sleep(startMillis + (at + 1) * options.minute * 1000 - performance.now());
     const minutes = (performance.now() - startMillis) / 60_000;
     const { failedConnections, jobs } = life;
-    await record({ minutes, jobs, failedConnections, usage: await measure(cluster) });
+    await record({ minutes, jobs, failedConnections, fixedWorkCpu, usage: await measure(cluster) });
   }
 }
 
@@ -89,9 +93,10 @@ async function measure(cluster: SoakCluster): Promise<Round["usage"]> {
 /** Prints a round, and writes the files, so that an interrupted run has them too. */
 async function record(round: Round): Promise<void> {
   rounds.push(round);
-  const { failedConnections, jobs, minutes, usage } = round;
+  const { failedConnections, fixedWorkCpu, jobs, minutes, usage } = round;
   console.log(
-    `minute ${minutes.toFixed(1)}: ${jobs} Jobs, ${failedConnections} failed connections`,
+    `minute ${minutes.toFixed(1)}: ${jobs} Jobs, ${failedConnections} failed connections, ` +
+      `${fixedWorkCpu?.toFixed(2) ?? "unknown"} s of CPU time for the fixed work`,
   );
   printTable(
     Object.entries(usage).map(([name, values]) => [
@@ -99,9 +104,9 @@ async function record(round: Round): Promise<void> {
       ...Object.entries(values).map(([measure, value]) => `${measure} ${Number(value.toFixed(2))}`),
     ]),
   );
-  const items = rounds.flatMap(({ usage, ...counts }, at) =>
+  const items = rounds.flatMap(({ fixedWorkCpu, usage, ...counts }, at) =>
     Object.entries(usage).map(([name, values]): DataItem => ({
-      data: { ...counts, ...values },
+      data: { ...counts, ...values, ...(fixedWorkCpu !== null && { fixedWorkCpu }) },
       unit: "MB",
       labels: { Name: `${name}, round ${at + 1}` },
     }))

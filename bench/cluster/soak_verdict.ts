@@ -19,6 +19,8 @@ export interface Round {
   readonly minutes: number;
   readonly jobs: number;
   readonly failedConnections: number;
+  /** Seconds that `soak_fixed_work.ts` took in this round; null if it failed. */
+  readonly fixedWorkCpu: number | null;
   /** By the name of each process that runs. */
   readonly usage: Readonly<Record<string, Usage>>;
 }
@@ -43,6 +45,7 @@ const LIMITED: readonly Measure[] = ["heap", "rss", "disk", "cpu"];
 /**
  * Compares the medians of the first and the last cycle of the second half, and scales the difference
  * to the whole half. The store's files grow until a snapshot, so the disk has the peaks of the halves.
+ * CPU time counts as a multiple of that of the fixed work, because a host's speed drifts.
  * @returns nothing for fewer than `MIN_ROUNDS`
  */
 export function evaluateSoak(rounds: readonly Round[]): Growth[] {
@@ -52,7 +55,7 @@ export function evaluateSoak(rounds: readonly Round[]): Growth[] {
   const [firstJobs, lastJobs] = cycles.map((cycle) => medianOf(cycle.map(({ jobs }) => jobs)));
   const amountOf = (process: string, measure: Measure): number => {
     const valuesOf = (some: readonly Round[]) =>
-      some.flatMap(({ usage }) => usage[process]?.[measure] ?? []);
+      some.flatMap((round) => valueOf(round, process, measure) ?? []);
     if (cycles.some((cycle) => valuesOf(cycle).length < CYCLE_ROUNDS / 2)) return NaN;
     if (measure === "disk") {
       const peak = Math.max(...valuesOf(rounds.slice(0, -half.length)));
@@ -70,6 +73,13 @@ export function evaluateSoak(rounds: readonly Round[]): Growth[] {
       return { process, measure, amount, unit, isExceeded };
     })
   );
+}
+
+function valueOf({ fixedWorkCpu, usage }: Round, process: string, measure: Measure): number | null {
+  if (!(process in usage)) return null;
+  const value = usage[process][measure];
+  if (measure !== "cpu") return value;
+  return fixedWorkCpu === null ? null : value / fixedWorkCpu;
 }
 
 export function processesOf(rounds: readonly Round[]): string[] {

@@ -9,8 +9,18 @@ function history(leaks: Partial<Usage>, jobsPerRound = 500): Round[] {
     const [heap, rss, disk, cpu] = [leaks.heap, leaks.rss, leaks.disk, leaks.cpu]
       .map((leak = 0) => level + leak * at);
     const agent = { heap, rss, disk, cpu, native: 1, descriptors: 1, series: 1 };
-    return { minutes: at, jobs: at * jobsPerRound, failedConnections: 0, usage: { agent } };
+    const counts = { minutes: at, jobs: at * jobsPerRound, failedConnections: 0 };
+    return { ...counts, fixedWorkCpu: 1, usage: { agent } };
   });
+}
+
+/** The same rounds on a host on which all work takes `factorAt` times as long. */
+function onHost(rounds: readonly Round[], factorAt: (at: number) => number): Round[] {
+  return rounds.map(({ usage: { agent }, ...round }, at) => ({
+    ...round,
+    fixedWorkCpu: factorAt(at),
+    usage: { agent: { ...agent, cpu: agent.cpu * factorAt(at) } },
+  }));
 }
 
 const exceeded = (rounds: readonly Round[]) =>
@@ -25,6 +35,21 @@ Deno.test("soak: each kind of growth fails", () => {
   for (const one of ["rss", "disk", "cpu"]) {
     assert.deepEqual(exceeded(history({ [one]: 0.14 })), [one]);
   }
+});
+
+Deno.test("soak: the host's speed neither causes nor hides a rise of CPU time", () => {
+  const hosts = [(at: number) => 1 + at / 90, (at: number) => at < 60 ? 2 : 1];
+  for (const host of hosts) {
+    assert.deepEqual(exceeded(onHost(history({}), host)), []);
+    assert.deepEqual(exceeded(onHost(history({ cpu: 0.14 }), host)), ["cpu"]);
+  }
+});
+
+Deno.test("soak: CPU time fails if the fixed work is missing in most rounds of a cycle", () => {
+  const missingFrom = (first: number) =>
+    history({}).map((round, at) => at < first ? round : { ...round, fixedWorkCpu: null });
+  assert.deepEqual(exceeded(missingFrom(85)), []);
+  assert.deepEqual(exceeded(missingFrom(80)), ["cpu"]);
 });
 
 Deno.test("soak: a stalled load fails, and so does a process that has ended", () => {
