@@ -98,12 +98,10 @@ interface Tree {
 
 /** Errors: rejects with a `ComparisonError` if git does not have the commit. */
 export async function unpack(root: string, commit: string, target: string): Promise<void> {
-  // With its own index, git changes nothing in the clone.
-  const env = { GIT_INDEX_FILE: `${target}.index` };
   const git = async (problem: string, ...args: string[]) => {
     let output: Deno.CommandOutput;
     try {
-      output = await new Deno.Command("git", { args, cwd: root, env }).output();
+      output = await new Deno.Command("git", { args, cwd: root }).output();
     } catch (error) {
       if (!(error instanceof Deno.errors.NotFound)) throw error;
       throw new ComparisonError("--against needs git, which is not on PATH");
@@ -113,9 +111,10 @@ export async function unpack(root: string, commit: string, target: string): Prom
   };
   await git(`--against needs a git clone, and ${root} is not one`, "rev-parse", "--git-dir");
   const unknown = `this clone has no commit "${commit}" (git log lists them, git fetch gets more)`;
-  await git(unknown, "rev-parse", "--verify", "--quiet", `${commit}^{commit}`);
-  await git(`failed to read ${commit}`, "read-tree", commit);
-  await git(`failed to unpack ${commit}`, "checkout-index", "--all", `--prefix=${target}/`);
+  const hash = await git(unknown, "rev-parse", "--verify", "--quiet", `${commit}^{commit}`);
+  // A clone, because the bench `up` builds a release archive, which names its commit.
+  await git(`failed to clone ${root}`, "clone", "--shared", "--no-checkout", root, target);
+  await git(`failed to unpack ${commit}`, "-C", target, "checkout", "--detach", hash);
   for (const name of SHARED) {
     if (existsSync(join(target, name))) await Deno.remove(join(target, name), { recursive: true });
     cpSync(join(root, name), join(target, name), { recursive: true });
