@@ -1,6 +1,7 @@
 /** Deadlines kept by one timer, and calls without a stream that have one. */
 import assert from "node:assert/strict";
 import fc from "fast-check";
+import { HandClock } from "../../../tests/fakes/hand_clock.ts";
 import type { HeaderBlock } from "../http2/header_block.ts";
 import { parseHeaderBlock } from "../http2/header_block.ts";
 import { ProtoWriter } from "../protobuf.ts";
@@ -8,46 +9,18 @@ import { type UnaryCall, unaryHandler } from "./unary_call.ts";
 import { Deadlines, type Expiring } from "./deadlines.ts";
 import { frameMessage } from "./framing.ts";
 
-/** A clock that the test advances. */
-class Clock {
-  now = 0;
-  #timers: { at: number; callback: () => void }[] = [];
-
-  after = (delay: number, callback: () => void) => {
-    const timer = { at: this.now + delay, callback };
-    this.#timers.push(timer);
-    return () => void (this.#timers = this.#timers.filter((one) => one !== timer));
-  };
-
-  get waiting(): number {
-    return this.#timers.length;
-  }
-
-  to(time: number): void {
-    for (;;) {
-      this.#timers.sort((a, b) => a.at - b.at);
-      const next = this.#timers[0];
-      if (next === undefined || next.at > time) break;
-      this.#timers.shift();
-      this.now = next.at;
-      next.callback();
-    }
-    this.now = time;
-  }
-}
-
 class Call implements Expiring {
   bucket: Expiring[] | null = null;
   position = 0;
   expiredAt = -1;
-  readonly #clock: Clock;
+  readonly #clock: HandClock;
 
-  constructor(clock: Clock) {
+  constructor(clock: HandClock) {
     this.#clock = clock;
   }
 
   expire(): void {
-    this.expiredAt = this.#clock.now;
+    this.expiredAt = this.#clock.nowMillis();
   }
 }
 
@@ -59,12 +32,12 @@ Deno.test("no call expires early, or later than two ticks; ended ones never do",
   });
   fc.assert(
     fc.property(fc.array(step, { maxLength: 60 }), (steps) => {
-      const clock = new Clock();
-      const deadlines = new Deadlines(clock.after);
+      const clock = new HandClock(0);
+      const deadlines = new Deadlines(clock.after.bind(clock));
       for (const { wait, millis, endsAfter } of steps) {
-        clock.to(clock.now + wait);
+        clock.advance(wait);
         const call = new Call(clock);
-        const due = clock.now + millis;
+        const due = clock.nowMillis() + millis;
         deadlines.add(call, millis);
         if (endsAfter !== null && endsAfter < millis && millis >= 1_000) {
           clock.after(endsAfter, () => deadlines.remove(call));
@@ -78,8 +51,8 @@ Deno.test("no call expires early, or later than two ticks; ended ones never do",
           });
         }
       }
-      clock.to(clock.now + 10_000);
-      assert.equal(clock.waiting, 0, "nothing ticks when nothing is due");
+      clock.advance(10_000);
+      assert.equal(clock.pending, 0, "nothing ticks when nothing is due");
     }),
     { numRuns: 200 },
   );
@@ -92,13 +65,13 @@ function headersWith(timeout: string): HeaderBlock {
 }
 
 Deno.test("a call without a stream times out, and has no deadline after its end", () => {
-  const clock = new Clock();
+  const clock = new HandClock(0);
   const calls: UnaryCall[] = [];
   const handler = unaryHandler({
     run: (message, call) => message[0] === 1 ? call.reply(message) : void calls.push(call),
     model: headersWith("1S"),
     peer: { authorized: false, subject: null } as never,
-    deadlines: new Deadlines(clock.after),
+    deadlines: new Deadlines(clock.after.bind(clock)),
     writer: new ProtoWriter(64),
     maxMessageBytes: 100,
     onCallEnd: undefined,
@@ -118,9 +91,9 @@ Deno.test("a call without a stream times out, and has no deadline after its end"
   run(3, "2S", 1);
   run(5, "200m", 0);
   run(7, "2 S", 0);
-  clock.to(1_000);
+  clock.advance(1_000);
   calls[1].reply(new Uint8Array(0));
-  clock.to(3_000);
+  clock.advance(2_000);
   calls[0].reply(new Uint8Array(0));
   const late = "grpc-status 4 grpc-message context deadline exceeded";
   assert.deepEqual(said, [
@@ -129,5 +102,5 @@ Deno.test("a call without a stream times out, and has no deadline after its end"
     `5 ${late}`,
     `1 ${late}`,
   ]);
-  assert.equal(clock.waiting, 0);
+  assert.equal(clock.pending, 0);
 });
