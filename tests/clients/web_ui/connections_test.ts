@@ -29,10 +29,14 @@ async function hasOneConnection(page: Page, { watches }: Traffic): Promise<void>
   assert.equal(new Set(watches.values()).size, 1);
 }
 
-/** The server's own count, which includes the watches of its components. */
+/**
+ * The server's own count, which includes the watches of its components. The garbage collector's watch
+ * of HelmCharts begins only after the start, so that kind is left out.
+ */
 async function watchesAt(kubectl: Kubectl): Promise<number> {
   const lines = (await kubectl.ok("get --raw /metrics")).split("\n");
   return lines.filter((line) => /^apiserver_longrunning_requests\{.*verb="WATCH"/.test(line))
+    .filter((line) => !line.includes('resource="helmcharts"'))
     .reduce((sum, line) => sum + Number(line.split(" ").at(-1)), 0);
 }
 
