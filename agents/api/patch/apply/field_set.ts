@@ -79,7 +79,8 @@ export function parseFields(value: unknown): FieldSet | null {
   const forms = formsOf(value);
   if (forms === undefined) return parseNode(value, 0);
   let set = parsed.get(forms.text);
-  if (set === undefined) parsed.set(forms.text, set = parseNode(value, 0));
+  // Reading the document's own members would keep their tree for as long as the document.
+  if (set === undefined) parsed.set(forms.text, set = parseNode(JSON.parse(forms.text), 0));
   return set;
 }
 
