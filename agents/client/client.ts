@@ -29,6 +29,8 @@ export interface ResponseUse {
   readonly isResultUnread?: boolean;
 }
 
+export const UNREAD: ResponseUse = { isResultUnread: true };
+
 /**
  * Returned objects are frozen and shared: copy before changing them.
  * Errors: every method rejects with an ApiError whose `status` is the server's response.
@@ -66,7 +68,11 @@ export interface Client {
     patch: { readonly type: PatchType; readonly body: unknown },
     options?: WriteOptions & ResponseUse & { readonly force?: boolean },
   ): Promise<T>;
-  delete(resource: Resource, target: ObjectName, options?: DeleteOptions): Promise<KubeObject>;
+  delete(
+    resource: Resource,
+    target: ObjectName,
+    options?: DeleteOptions & ResponseUse,
+  ): Promise<KubeObject>;
   deleteCollection(
     resource: Resource,
     options: DeleteOptions & { readonly list?: ListOptions; readonly namespace?: string },

@@ -2,7 +2,7 @@
  * The HTTPS client, with HTTP/2 if the server supports it. It does not retry, cache, or log
  * credentials. A broken connection is an ApiError with 503.
  */
-import type { Binding, DeleteOptions, PodReport, WatchStream } from "../api/call.ts";
+import type { Binding, PodReport, WatchStream } from "../api/call.ts";
 import type { KubeList, KubeObject } from "../api/meta.ts";
 import type { Resource } from "../api/resource.ts";
 import { apiVersionOf } from "../api/resource_names.ts";
@@ -148,9 +148,18 @@ class HttpsClient implements Client {
     });
   }
 
-  delete(resource: Resource, target: Place, options?: DeleteOptions): Promise<KubeObject> {
-    const path = pathOf(resource, target);
-    return this.#transport.send({ method: "DELETE", path, body: deleteBody(options) });
+  delete(
+    resource: Resource,
+    target: Place,
+    { isResultUnread, ...options }: Parameters<Client["delete"]>[2] = {},
+  ): Promise<KubeObject> {
+    return this.#transport.send({
+      method: "DELETE",
+      path: pathOf(resource, target),
+      body: deleteBody(options),
+      accept: isResultUnread ? PROTOBUF_OR_JSON : undefined,
+      isResultUnread,
+    });
   }
 
   async deleteCollection(
@@ -265,7 +274,7 @@ function typed<T extends KubeObject>(resource: Resource, object: T): KubeObject 
   return { apiVersion: apiVersionOf(resource), kind: resource.kind, ...object };
 }
 
-function deleteBody(options: object | undefined): unknown {
-  if (options === undefined || Object.keys(options).length === 0) return undefined;
+function deleteBody(options: object): unknown {
+  if (Object.keys(options).length === 0) return undefined;
   return { kind: "DeleteOptions", apiVersion: "v1", ...options };
 }

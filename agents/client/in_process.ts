@@ -7,7 +7,6 @@ import type {
   ApiResult,
   Binding,
   CallTarget,
-  DeleteOptions,
   PodReport,
   WatchStream,
   WriteOptions,
@@ -131,7 +130,7 @@ class InProcessClient implements Client {
   async delete(
     resource: Resource,
     target: Place,
-    options: DeleteOptions = {},
+    { isResultUnread: _isResultUnread, ...options }: Parameters<Client["delete"]>[2] = {},
   ): Promise<KubeObject> {
     const { subresource, namespace, name, user } = this.#at(resource, target);
     const call = { resource, subresource, namespace, name, user, verb: "delete", options } as const;

@@ -7,7 +7,7 @@ import type { PodReport } from "../api/call.ts";
 import { statusPatchOf } from "../api/pod_report.ts";
 import { pods } from "../api/resources.ts";
 import { ApiError } from "../api/status.ts";
-import type { Client } from "./client.ts";
+import { type Client, UNREAD } from "./client.ts";
 
 const STRATEGIC = "application/strategic-merge-patch+json";
 
@@ -35,7 +35,7 @@ async function reportPod(
   const body = statusPatchOf(report);
   if (body !== null) {
     const target = { namespace, name, subresource: "status" };
-    await client.patch(pods, target, { type: STRATEGIC, body }, { isResultUnread: true });
+    await client.patch(pods, target, { type: STRATEGIC, body }, UNREAD);
   }
-  if (evicts) await client.delete(pods, { namespace, name }, { preconditions: { uid } });
+  if (evicts) await client.delete(pods, { namespace, name }, { preconditions: { uid }, ...UNREAD });
 }

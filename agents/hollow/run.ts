@@ -7,7 +7,7 @@ import { events, nodes, pods } from "../api/resources.ts";
 import type { KubeObject } from "../api/meta.ts";
 import { ApiError, badRequest, internalError } from "../api/status.ts";
 import type { Pod } from "../api/types.ts";
-import type { Client } from "../client/client.ts";
+import { type Client, UNREAD } from "../client/client.ts";
 import { type Clock, within } from "../machine/clock.ts";
 import { EventRecorder } from "../runtime/events.ts";
 import { type Change, Informer } from "../client/informer.ts";
@@ -327,7 +327,7 @@ class Fleet {
           await node.client.patch(pods, { ...placeOf(pod), subresource: "status" }, {
             type: "application/merge-patch+json",
             body: { metadata: { uid: pod.metadata.uid }, status: action.status },
-          });
+          }, UNREAD);
       }
       this.#queue.forget(key);
     } catch (thrown) {
@@ -377,6 +377,7 @@ class Fleet {
     await node.client.delete(pods, placeOf(pod), {
       gracePeriodSeconds: 0,
       preconditions: { uid: pod.metadata.uid! },
+      ...UNREAD,
     });
   }
 

@@ -3,7 +3,7 @@ import type { KubeObject } from "../api/meta.ts";
 import { configMaps, nodes, pods, runtimeClasses, secrets, services } from "../api/resources.ts";
 import { ApiError } from "../api/status.ts";
 import type { Pod, PodStatus, Service } from "../api/types.ts";
-import type { Client } from "../client/client.ts";
+import { type Client, UNREAD } from "../client/client.ts";
 import { refusalByPlacement } from "./admission/admit_placement.ts";
 import type { Lookup } from "./container_config/environment.ts";
 import type { EarlyEnd } from "./pod_life.ts";
@@ -89,7 +89,7 @@ export class PodApi {
 
   /** Nothing of the pod is left on this machine. */
   async forget({ metadata: { name = "", namespace, uid } }: Pod): Promise<void> {
-    const options = { gracePeriodSeconds: 0, preconditions: { uid } };
+    const options = { gracePeriodSeconds: 0, preconditions: { uid }, ...UNREAD };
     await unlessGone(this.#client.delete(pods, { namespace, name }, options));
   }
 }

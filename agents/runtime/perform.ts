@@ -2,11 +2,10 @@
  * Performs the actions of a plan through a Client, in order. A failure cancels only the actions
  * that need the failed one. It does not retry: the key is planned again from the current state.
  */
-import type { DeleteOptions } from "../api/call.ts";
 import type { KubeObject } from "../api/meta.ts";
 import type { Resource } from "../api/resource.ts";
 import { ApiError, internalError, nullIfNotFound } from "../api/status.ts";
-import type { Client } from "../client/client.ts";
+import { type Client, UNREAD } from "../client/client.ts";
 import { messageOf } from "../machine/log.ts";
 import type { EventRecorder } from "./events.ts";
 import type { Action, Announcement, Batch, Call, Controller, Guard, Write } from "./controller.ts";
@@ -230,7 +229,7 @@ function sendDelete(action: Write & { kind: "delete" }, client: Client): Promise
   const { resource, isStillDue } = action;
   const { namespace, name = "", uid, resourceVersion } = action.object.metadata;
   const place = { namespace, name };
-  const options: DeleteOptions = { preconditions: { uid: uid! }, ...action.options };
+  const options = { preconditions: { uid: uid! }, ...action.options, ...UNREAD };
   if (isStillDue === undefined) return client.delete(resource, place, options);
   const unchanged = { ...options, preconditions: { uid, resourceVersion } };
   return client.delete(resource, place, unchanged).catch(async (error) => {

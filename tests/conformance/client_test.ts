@@ -159,6 +159,11 @@ Deno.test({
           assert.deepEqual(error.status.details?.causes?.map(({ field }) => field), ["data[a b]"]);
           return error.code === 422;
         });
+        const remove = (uid?: string) =>
+          client.delete(configMaps, metadata, { preconditions: { uid }, ...unread });
+        await assert.rejects(remove("other"), hasReason("Conflict"));
+        await remove();
+        await assert.rejects(remove(), hasReason("NotFound"));
       }
     }),
 });
