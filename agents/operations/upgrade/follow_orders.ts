@@ -12,6 +12,7 @@ import { startTransient, stopTransient, unitState } from "../../start/transient_
 import {
   changeState,
   connectionOf,
+  findTrial,
   type LocalService,
   readUpgradeState,
   type Step,
@@ -28,7 +29,10 @@ const POLL_MILLIS = 250;
 const MAX_MESSAGE_LENGTH = 1_000;
 const RETRY_MILLIS = 500;
 
-/** @returns stops it. It does nothing unless the service runs from a release archive. */
+/**
+ * @returns stops it. It does nothing unless the service runs from a release archive.
+ * Errors: rejects with StartupError if the upgrade that has started this server must not continue.
+ */
 export async function followOrders(
   given: LocalService,
   client: Client,
@@ -37,6 +41,9 @@ export async function followOrders(
   const running = await runningRelease();
   if (running === null) return () => {};
   const service = { ...given, dataDir: resolve(given.dataDir) };
+  if (service.role === "server" && (await findTrial(service.dataDir))?.isUndo === false) {
+    await (await import("./served_routes.ts")).checkServedRoutes(client);
+  }
   const follower = new Follower(service, running, client, log);
   return () => follower.stop();
 }

@@ -67,12 +67,18 @@ export async function readUpgradeState(
 
 /**
  * The release that is replaced performs an upgrade, and returns to itself if the new one exits.
- * Errors: rejects with StartupError if this start is a step from a release that is too old.
+ * @returns null unless such a step has started this service
  */
-export async function checkStep(dataDir: string): Promise<void> {
+export async function findTrial(dataDir: string): Promise<Step | null> {
   // A damaged file must not keep the service from starting.
   const step = (await findUpgradeState(dataDir).catch(() => null))?.step;
-  if (step !== undefined && existsSync(trialPath(step))) requirePrevious(step.from);
+  return step !== undefined && existsSync(trialPath(step)) ? step : null;
+}
+
+/** Errors: rejects with StartupError if this start is a step from a release that is too old. */
+export async function checkStep(dataDir: string): Promise<void> {
+  const step = await findTrial(dataDir);
+  if (step !== null) requirePrevious(step.from);
 }
 
 /** True if the server of this directory has a previous release, to which `--undo` returns. */

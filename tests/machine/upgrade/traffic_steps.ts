@@ -116,6 +116,25 @@ async function runSteps(
   assert.match(await untilPasses(() => resolves(), 1_000), /169\.254\.20\.53/);
   if (isFromPrevious) {
     await step(
+      "an upgrade that would close a route is undone, and names the missing label",
+      () =>
+        visitor.withoutFailures(async () => {
+          await cluster.kubectl(
+            `-n other create service externalname alias --external-name ${NAME}`,
+          );
+          await cluster.kubectl(
+            "-n other create ingress alias --class balsa --rule alias.example/*=alias:80",
+          );
+          await cluster.kubectl(
+            "-n other wait ingress/alias --for=jsonpath={.status.loadBalancer.ingress}",
+          );
+          await assert.rejects(upgrade(archives.own.path), /server s: .*failed, and was undone/s);
+          const log = Deno.readTextFileSync(`${server.directory}/log`);
+          const [, command] = /allow them: kubectl (label namespace other \S+)/.exec(log)!;
+          await cluster.kubectl(command);
+        }, /page failed/),
+    );
+    await step(
       "the nodes are upgraded and taken back, and pods keep their mounted volumes",
       async () => {
         const work = () => upgradeWithVolumes(cluster, archives.own.path, upgrade);

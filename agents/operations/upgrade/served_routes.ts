@@ -1,0 +1,65 @@
+/**
+ * Stops an upgrade that would close routes which are in use. Servers are upgraded before the nodes
+ * that serve the routes, so the upgrade undoes itself while these still work.
+ */
+import { CONTROLLER, isOurs, REFUSED_ANNOTATION } from "../../addons/ingress/plan/classes.ts";
+import {
+  allowsExternalNames,
+  EXTERNAL_NAMES_LABEL,
+} from "../../addons/ingress/plan/external_names.ts";
+import { GATEWAY_RESOURCES, ROUTE_PLURALS } from "../../addons/ingress/plan/gateway/types.ts";
+import { isLocalName } from "../../addons/ingress/plan/local_addresses.ts";
+import { planIngress } from "../../addons/ingress/plan/plan_ingress.ts";
+import { isConditionTrue } from "../../api/conditions.ts";
+import type { KubeObject } from "../../api/meta.ts";
+import type { Resource } from "../../api/resource.ts";
+import { ingressClasses, ingresses, namespaces, services } from "../../api/resources.ts";
+import { nullIfNotFound } from "../../api/status.ts";
+import type { Ingress, IngressClass, Service } from "../../api/types.ts";
+import type { Client } from "../../client/client.ts";
+import { objectKey } from "../../client/lister.ts";
+import { StartupError } from "../../machine/startup_error.ts";
+
+/** Errors: rejects with StartupError if a served route has an ExternalName that is not allowed. */
+export async function checkServedRoutes(client: Client): Promise<void> {
+  const list = async <T extends KubeObject>(resource: Resource): Promise<readonly T[]> =>
+    (await client.list<T>(resource).catch(nullIfNotFound))?.items ?? [];
+  const classes = await list<IngressClass>(ingressClasses);
+  const routes = Object.values(ROUTE_PLURALS).map((plural) => list(GATEWAY_RESOURCES[plural]));
+  const backends = new Set([
+    ...(await list<Ingress>(ingresses)).flatMap((one) => backendsOfIngress(one, classes)),
+    ...(await Promise.all(routes)).flat().flatMap(backendsOfRoute),
+  ]);
+  const allowed = (await list(namespaces)).filter(allowsExternalNames).map(objectKey);
+  const closed = (await list<Service>(services)).filter((one) =>
+    one.spec.type === "ExternalName" && backends.has(objectKey(one)) &&
+    !allowed.includes(one.metadata.namespace!) && !isLocalName(one.spec.externalName ?? "")
+  );
+  if (closed.length === 0) return;
+  const names = [...new Set(closed.map(({ metadata }) => metadata.namespace))].join(" ");
+  throw new StartupError(
+    `this release would close the routes to ExternalName Services, such as ${objectKey(closed[0])}`,
+    `delete those routes, or allow them: kubectl label namespace ${names} ${EXTERNAL_NAMES_LABEL}=true`,
+  );
+}
+
+/** @returns the keys of its Services; none unless Balsa serves it now */
+function backendsOfIngress(ingress: Ingress, classes: readonly IngressClass[]): readonly string[] {
+  const isServed = isOurs(ingress, classes) && ingress.status?.loadBalancer?.ingress?.length &&
+    ingress.metadata.annotations?.[REFUSED_ANNOTATION] === undefined;
+  if (!isServed) return [];
+  return planIngress(ingress, () => undefined).routes.flatMap(({ backends }) => backends)
+    .flatMap(({ backend }) => backend ? `${backend.namespace}/${backend.service}` : []);
+}
+
+/** @returns the same for a route of a Gateway */
+function backendsOfRoute({ metadata, spec, status }: KubeObject): readonly string[] {
+  const parents: readonly KubeObject["status"][] = status?.parents ?? [];
+  const isServed = parents.some(({ conditions, controllerName }) =>
+    controllerName === CONTROLLER && isConditionTrue(conditions, "Accepted") &&
+    isConditionTrue(conditions, "ResolvedRefs")
+  );
+  const rules: readonly KubeObject["spec"][] = isServed ? spec.rules ?? [] : [];
+  return rules.flatMap(({ backendRefs = [] }) => backendRefs)
+    .map(({ name, namespace = metadata.namespace }) => `${namespace}/${name}`);
+}
