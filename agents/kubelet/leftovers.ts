@@ -56,6 +56,11 @@ export class Leftovers {
     this.#gone.set(uid, pod);
   }
 
+  /** A restore of the store has brought back a pod that was gone. */
+  keep(uid: string): void {
+    this.#gone.delete(uid);
+  }
+
   /** True if a pod has ended, and has nothing left here but its containers and logs. */
   isFreed(uid: string): boolean {
     return this.#cleared.has(uid);

@@ -80,3 +80,21 @@ Deno.test("a volume that hangs delays neither its pod's emptyDir nor the next at
   driver.resolve();
   await first;
 });
+
+Deno.test("a deleted pod that a restore brings back keeps its files", async () => {
+  using root = temporaryDirectory();
+  const [restored, deleted] = ["restored", "deleted"].map((name) => ({
+    metadata: { name, uid: name },
+    spec: { containers: [] },
+  }));
+  const removed: string[] = [];
+  const leftovers = leftoversIn(root.path, {
+    pods: () => [restored],
+    isSettled: () => false,
+    removeFiles: ({ metadata }) => Promise.resolve(void removed.push(metadata.name!)),
+  });
+  for (const one of [restored, deleted]) leftovers.add(one);
+  leftovers.keep("restored");
+  await leftovers.remove();
+  assert.deepEqual(removed, ["deleted"]);
+});
