@@ -126,7 +126,7 @@ async function startComponent(
   const { config, logs, parts, scheduler } = starting;
   const log = logs.of(user, starting.log);
   let running: Started | undefined;
-  plane.addMetrics(() => running?.metrics?.() ?? []);
+  plane.addMetrics(() => plane.componentMetrics.linesOf(user));
   const start = async () => {
     running = await component.start({
       ...plane,

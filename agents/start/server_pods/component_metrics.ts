@@ -25,6 +25,11 @@ export class ComponentMetrics {
     };
   }
 
+  /** @returns none unless the component runs */
+  linesOf(name: string): readonly string[] {
+    return this.#running.get(name)?.() ?? [];
+  }
+
   /** @param ownUrl URL of this server */
   serve(ownUrl: string): Pick<KubeletPort, "serverMetrics"> {
     return {
