@@ -5,7 +5,8 @@
  *
  * `advance` is the only writer. After a restart of the kubelet, every pod is new again. So a stage
  * records only what this kubelet has done: `plan_pod.ts` finds a deletion, a deadline or a completion
- * in the pod and its containers, at any stage.
+ * in the pod and its containers, at any stage. To find a pod that ends, ask `isDeletedOrEndedEarly` or
+ * `hasStopped`, and not for the stage `terminating`.
  */
 
 export type PodLife =
@@ -35,7 +36,7 @@ export interface EarlyEnd {
 /** It outlasts its stage: the containers of a pod that is gone can still be in their grace period. */
 interface Termination {
   /** The first eviction or rejection; null if the pod ends for another reason. */
-  readonly eviction: EarlyEnd | null;
+  readonly earlyEnd: EarlyEnd | null;
   /** When its first container was stopped; null before that. */
   readonly graceSinceMillis: number | null;
   /** True if the disk is short, so that the pod loses its containers and logs before its deletion. */
@@ -44,8 +45,7 @@ interface Termination {
 
 export type PodEvent =
   | { readonly kind: "admitted" }
-  /** Also a rejection. */
-  | { readonly kind: "evicted"; readonly eviction: EarlyEnd }
+  | { readonly kind: "endedEarly"; readonly earlyEnd: EarlyEnd }
   /** A container is being stopped, because the whole pod ends. */
   | { readonly kind: "stopping"; readonly atMillis: number }
   /** The grace period was shortened, or the runtime was away and might not have sent the signal. */
@@ -54,7 +54,7 @@ export type PodEvent =
   | { readonly kind: "removed" }
   | { readonly kind: "gone" };
 
-const NOT_BEGUN: Termination = { eviction: null, graceSinceMillis: null, isReclaimed: false };
+const NOT_BEGUN: Termination = { earlyEnd: null, graceSinceMillis: null, isReclaimed: false };
 
 export function terminationOf(life: PodLife): Termination {
   return "termination" in life ? life.termination : NOT_BEGUN;
@@ -74,8 +74,8 @@ function nextLife(life: PodLife, event: PodEvent): PodLife {
   switch (event.kind) {
     case "admitted":
       return life.stage === "new" ? { stage: "admitted" } : life;
-    case "evicted":
-      return terminate({ eviction: before.eviction ?? event.eviction });
+    case "endedEarly":
+      return terminate({ earlyEnd: before.earlyEnd ?? event.earlyEnd });
     case "stopping":
       return terminate({ graceSinceMillis: before.graceSinceMillis ?? event.atMillis });
     case "graceRestarted":

@@ -5,8 +5,8 @@ import { advance, type PodEvent, type PodLife, terminationOf } from "./pod_life.
 
 const STAGES = ["new", "admitted", "terminating", "removed", "gone"];
 const evicted = (reason: string): PodEvent => ({
-  kind: "evicted",
-  eviction: { reason, message: "" },
+  kind: "endedEarly",
+  earlyEnd: { reason, message: "" },
 });
 
 const EVENTS = fc.array(fc.constantFrom<PodEvent>(
@@ -28,8 +28,8 @@ Deno.test("a pod never returns to an earlier stage, and keeps its first eviction
       advance(pod, event);
       assert.ok(STAGES.indexOf(pod.life.stage) >= STAGES.indexOf(before));
     }
-    const first = events.find((event) => event.kind === "evicted");
-    assert.equal(terminationOf(pod.life).eviction, first?.eviction ?? null);
+    const first = events.find((event) => event.kind === "endedEarly");
+    assert.equal(terminationOf(pod.life).earlyEnd, first?.earlyEnd ?? null);
   }));
 });
 

@@ -9,14 +9,17 @@ import type { PodSize, RunSize } from "./resize/pod_size.ts";
 export interface PodMemory {
   /** Changed only by `advance`. */
   life: PodLife;
-  /** Null before the pod's first plan. */
+  /** From `allocate`; null before the pod's first plan. */
   size: PodSize | null;
   readonly sandboxes: SandboxMemory;
   readonly runs: RunMemory;
   readonly backOffs: BackOffs;
   /** True once this kubelet has set up its volumes. */
   hasVolumes: boolean;
-  /** The reason why its syncs fail, other than in the start of a sandbox or a container. */
+  /**
+   * The reason why its syncs fail or wait, other than in the start of a sandbox or a container. Only
+   * `pod_worker.ts` sets it, and clears it after a sync that succeeds.
+   */
   syncFailure: string | null;
 }
 
@@ -26,7 +29,10 @@ interface SandboxMemory {
     | { readonly outcome: "none" }
     | { readonly outcome: "created"; readonly id: string }
     | { readonly outcome: "failed"; readonly failure: StartFailure };
-  /** Their ids. A sandbox that is merely not ready still has its address. */
+  /**
+   * Their ids, from each stop and from the pod's admission. A sandbox that is merely not ready still
+   * has its address.
+   */
   readonly stopped: Set<string>;
 }
 

@@ -15,7 +15,7 @@ import type { CompleteConfig } from "./config.ts";
 import { reasonToWait } from "./deleted_writers.ts";
 import {
   allocatedPod,
-  isDeletedOrEvicted,
+  isDeletedOrEndedEarly,
   isOrphaned,
   type KnownPod,
   type KnownPods,
@@ -122,7 +122,7 @@ export class PodWorker {
   onChange(uid: string): void {
     this.#queue.add(uid);
     const known = this.#known.present.get(uid);
-    if (known?.isSlow) this.#reportMeanwhile(known);
+    if (known?.isSlow) this.#probeAndReportIfSlow(known);
   }
 
   /** The pod in the runtime, with its lost runs. */
@@ -152,7 +152,7 @@ export class PodWorker {
     if (known === undefined) return;
     const cancel = this.#config.clock.after(SLOW_MILLIS, () => {
       known.isSlow = true;
-      this.#reportMeanwhile(known);
+      this.#probeAndReportIfSlow(known);
     });
     try {
       if (known.memory.life.stage === "gone") await this.#syncGone(uid, known);
@@ -179,7 +179,7 @@ export class PodWorker {
     // The first one stays: a status that changed with each attempt would end their pauses.
     if (memory.syncFailure === null) {
       memory.syncFailure = message;
-      const reason = isDeletedOrEvicted(known) ? "FailedKillPod" : "FailedSync";
+      const reason = isDeletedOrEndedEarly(known) ? "FailedKillPod" : "FailedSync";
       this.#parts.events.record({ about: pod, type: "Warning", reason, message });
     }
     // With an incomplete state, containers that have run would be reported as lost.
@@ -202,7 +202,12 @@ export class PodWorker {
     const sized = this.#allocate(known, pod);
     this.#probe(known, observed);
     await this.#releaseIfStopped(known, observed);
-    const plan = this.#plan(known, sized, observed);
+    await this.#follow(known, sized, observed, this.#plan(known, sized, observed));
+  }
+
+  /** The pod waits for a deleted writer, rests, or gets the actions of its plan. */
+  async #follow(known: KnownPod, sized: Pod, observed: Observed, plan: PodPlan): Promise<void> {
+    const { pod } = known;
     const has = (kind: PodAction["kind"]) => plan.actions.some((action) => action.kind === kind);
     const isFirstStart = has("startContainer") && !hasMountedVolumes(observed);
     const waiting = isFirstStart ? this.#findDeletedWriter(pod) : null;
@@ -308,7 +313,7 @@ export class PodWorker {
     const context = {
       ...this.contextOf(pod),
       signal,
-      onVolumes: () => this.#reportMeanwhile(known),
+      onVolumes: () => this.#probeAndReportIfSlow(known),
     };
     // Also after a failure: completed actions must not be repeated.
     await perform(plan.actions, { pod: sized, observed, memory }, context)
@@ -363,7 +368,7 @@ export class PodWorker {
         container,
         memory,
         podIP,
-        isEnding: () => isDeletedOrEvicted(known),
+        isEnding: () => isDeletedOrEndedEarly(known),
         onChange: () => this.onChange(container.podUid),
         onTrouble: (reason, message) =>
           recordContainer(this.#parts.events, pod, name, { type: "Warning", reason, message }),
@@ -378,7 +383,7 @@ export class PodWorker {
   }
 
   /** A stop, a hook or a pull can take minutes; the status does not wait for it. */
-  #reportMeanwhile(known: KnownPod): void {
+  #probeAndReportIfSlow(known: KnownPod): void {
     const uid = String(known.pod.metadata.uid);
     const isDue = () => {
       const { stage } = known.memory.life;
@@ -395,7 +400,7 @@ export class PodWorker {
       this.#parts.tasks.soon(
         `failed to report pod ${uid}`,
         RETRY_MILLIS,
-        () => Promise.resolve(this.#reportMeanwhile(known)),
+        () => Promise.resolve(this.#probeAndReportIfSlow(known)),
       );
     });
   }

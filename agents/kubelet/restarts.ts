@@ -128,8 +128,8 @@ export function earlyEndOf(
   observed: Observed,
   { life, nowMillis }: { readonly life: PodLife; readonly nowMillis: number },
 ): EarlyEnd | null {
-  const { eviction } = terminationOf(life);
-  if (eviction !== null) return eviction;
+  const { earlyEnd } = terminationOf(life);
+  if (earlyEnd !== null) return earlyEnd;
   const deadline = deadlineMillis(pod);
   if (nowMillis < deadline) return null;
   const lastEndMillis = Math.max(...observed.containers.map((one) => one.finishedAtMillis));

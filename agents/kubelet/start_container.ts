@@ -124,8 +124,8 @@ async function prepareVolumes(
   const volumes = await setUpVolumes(withUsedVolumes(pod), inner).catch((error) => {
     if (error.cause instanceof RejectionError) {
       const { message, reason } = error.cause;
-      const eviction = { reason, message: `Pod was rejected: ${message}` };
-      advance(memory, { kind: "evicted", eviction });
+      const earlyEnd = { reason, message: `Pod was rejected: ${message}` };
+      advance(memory, { kind: "endedEarly", earlyEnd });
     }
     throw new StartError("CreateContainerConfigError", error);
   });

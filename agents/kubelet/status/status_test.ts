@@ -218,7 +218,7 @@ function finalReasons(spec: object, containers: readonly Container[]): readonly 
   const observed = { sandboxes: [sandbox()], containers };
   const before = { ...pod(spec), status: podStatus(pod(spec), observed, newPodMemory(), CONTEXT) };
   const memory = newPodMemory();
-  advance(memory, { kind: "evicted", eviction: ENDING });
+  advance(memory, { kind: "endedEarly", earlyEnd: ENDING });
   const status: KubeObject["status"] = podStatus(before, observed, memory, CONTEXT);
   assert.equal(status.phase, "Failed");
   const again = podStatus({ ...before, status }, observed, newPodMemory(), CONTEXT);
@@ -229,7 +229,7 @@ function finalReasons(spec: object, containers: readonly Container[]): readonly 
 
 Deno.test("a rejected pod has no container statuses, also for the next kubelet", () => {
   const memory = newPodMemory();
-  advance(memory, { kind: "evicted", eviction: ENDING });
+  advance(memory, { kind: "endedEarly", earlyEnd: ENDING });
   const status = podStatus(pod(withInit), NOTHING, memory, CONTEXT);
   const next = podStatus({ ...pod(withInit), status }, NOTHING, newPodMemory(), CONTEXT);
   for (const one of [status, next]) {
