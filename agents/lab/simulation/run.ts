@@ -25,7 +25,7 @@ import {
   type Dispatcher,
   type DueEvents,
   type Overlooked,
-  type RunState,
+  type RunPort,
   uidOf,
 } from "./engine/dispatcher.ts";
 import { type GpuSample, GpuSampler } from "./engine/gpu_samples.ts";
@@ -148,10 +148,14 @@ function hasMetrics(model?: LoadedModel): model is LoadedModel {
 }
 
 /**
- * In each step, the dispatcher first selects events through `DueEvents`, and the run reports each to
- * it. Then it schedules, and reports its decisions through `RunState`.
+ * The run has the time and the measurements; the dispatcher decides. Each `#step` has two rounds:
+ *
+ *     dispatcher.takeEvents ──▶ DueEvents: changeNode, endPods, release, markArrival
+ *     dispatcher.schedule   ──▶ RunPort:   start, interrupt, beginGrace, dropJob, setEnd
+ *
+ * The first round can also call `schedule`, for a policy that decides between two events.
  */
-class Run implements RunState, DueEvents {
+class Run implements RunPort, DueEvents {
   readonly workload: Workload;
   readonly scheduler: Scheduler;
   readonly profile: Profile;
@@ -181,6 +185,7 @@ class Run implements RunState, DueEvents {
   #rejected = 0;
   #rejectedJobs = 0;
   #preemptions = 0;
+  /** Why the results are wrong; "" = none. The first one stays, unless a later one ends the run. */
   #problem = "";
   /** True if the run has ended although events were left. */
   #isAborted = false;
@@ -194,8 +199,6 @@ class Run implements RunState, DueEvents {
     this.#admission = new Admission(workload);
     this.#times = new PodTimes(workload, input.hasHistory || hasMetrics(model));
     this.#arrivals = new Arrivals(workload);
-    this.#lives = openLives(this, this.#departures, this.#times, this.#placements);
-    this.#speeds = model?.hasSpeed ? new Speeds(this, model, this.#settings) : null;
     const onProblem = (message: string) => void (this.#problem ||= message);
     const profile = policy.profile({ typicalPods, onProblem, isPreemptive: workload.isPreemptive });
     const isSmall = workload.nodes.length + (workload.nodeChanges?.length ?? 0) <= FEW_NODES;
@@ -203,6 +206,9 @@ class Run implements RunState, DueEvents {
     const queue = queueFor(workload);
     this.scheduler = new Scheduler({ profiles: [profile], seed, shareColumns, queue });
     this.profile = this.scheduler.profiles.get(PROFILE)!;
+    // These keep the run; their constructors read only its workload, scheduler and profile.
+    this.#lives = openLives(this, this.#departures, this.#times, this.#placements);
+    this.#speeds = model?.hasSpeed ? new Speeds(this, model, this.#settings) : null;
     this.#dispatcher = openDispatcher(this, policy, model);
     this.#sampler = hasGpus(workload) ? new GpuSampler(this.scheduler, typicalPods) : null;
     const start = workload.pods[0]?.arrivalMillis ?? 0;
@@ -349,7 +355,7 @@ class Run implements RunState, DueEvents {
     this.#timers.podStarted();
   }
 
-  stop(at: number, now: number, isEviction: boolean, lostMillis?: number): void {
+  interrupt(at: number, now: number, isEviction: boolean, lostMillis?: number): void {
     if (isEviction) {
       this.#preemptions++;
       this.#lives.evict(at);
@@ -358,12 +364,12 @@ class Run implements RunState, DueEvents {
     this.#speeds?.podChanged(at, this.#placements[at]);
   }
 
-  terminate(at: number, now: number): void {
+  beginGrace(at: number, now: number): void {
     this.#preemptions++;
     this.#lives.terminate(at, now);
   }
 
-  reject(job: readonly number[], now: number): void {
+  dropJob(job: readonly number[], now: number): void {
     this.#rejectedJobs++;
     for (const at of job) {
       this.#rejected++;
@@ -385,8 +391,8 @@ class Run implements RunState, DueEvents {
     this.#nodes.setPower(name, power, now);
   }
 
-  setEnd(at: number, atMillis: number): void {
-    if (!this.#lives.hasFixedEnd(at)) this.#departures.set(at, atMillis);
+  setEnd(at: number, endMillis: number): void {
+    if (!this.#lives.hasFixedEnd(at)) this.#departures.set(at, endMillis);
   }
 
   jobOf(at: number): readonly number[] {

@@ -15,7 +15,9 @@ export class BacklogDispatcher extends PlacementDispatcher {
   schedule(nowMillis: number): string {
     this.#backlog.schedule((waiting) => {
       const pods = this.#startingAt(waiting, nowMillis);
-      return this.#needsQueue(pods) ? this.#attempt(pods, nowMillis) : this.#place(pods, nowMillis);
+      return this.#needsQueue(pods)
+        ? this.#placeThroughQueue(pods, nowMillis)
+        : this.#placeDirectly(pods, nowMillis);
     });
     return "";
   }
@@ -60,7 +62,7 @@ export class BacklogDispatcher extends PlacementDispatcher {
   }
 
   /** Places all pods or none. @returns the plugins that rejected one; null = none did */
-  #place(pods: readonly PodRow[], now: number): ReadonlySet<string> | null {
+  #placeDirectly(pods: readonly PodRow[], now: number): ReadonlySet<string> | null {
     const { profile, scheduler: { placer } } = this.run;
     const nodeNames: string[] = [];
     for (const pod of pods) {
@@ -70,7 +72,7 @@ export class BacklogDispatcher extends PlacementDispatcher {
         // The scheduler searches other placements if the earlier pods might be in the way.
         const { template } = pod;
         const isCoupled = template.spec.requiredAffinity.length > 0 && pods.length > 1;
-        if (isCoupled || template !== pods[0].template) return this.#attempt(pods, now);
+        if (isCoupled || template !== pods[0].template) return this.#placeThroughQueue(pods, now);
         return decision.kind === "noNodes" ? new Set() : decision.diagnosis.plugins;
       }
       placer.reserve({ pod, profile }, decision.nodeName);
@@ -84,13 +86,13 @@ export class BacklogDispatcher extends PlacementDispatcher {
    * Evictions free resources immediately, so the job that caused them is retried. Its victims are
    * tried only after that: otherwise they could take the room again, without end.
    */
-  #attempt(pods: readonly PodRow[], now: number): ReadonlySet<string> | null {
+  #placeThroughQueue(pods: readonly PodRow[], now: number): ReadonlySet<string> | null {
     const { scheduler, profile } = this.run;
     const [{ group, uid }] = pods;
     this.#hasUsedQueue = true;
     if (group !== "") scheduler.setGroup(group, { minCount: pods.length }, now);
     for (const pod of pods) scheduler.setPending(pod, profile.schedulerName, now);
-    this.#plan(now);
+    this.#drainQueue(now);
     if (scheduler.table.pod(uid) !== undefined) return null;
     const { rejectedBy } = scheduler.queue.find(uid)!.entry;
     for (const pod of pods) scheduler.removePod(pod.uid, now);
@@ -98,7 +100,7 @@ export class BacklogDispatcher extends PlacementDispatcher {
   }
 
   /** Decides until the queue has no pod to try. */
-  #plan(now: number): void {
+  #drainQueue(now: number): void {
     const { scheduler } = this.run;
     for (let hasChanged = true; hasChanged;) {
       hasChanged = false;

@@ -4,7 +4,7 @@
  */
 import type { LoadedModel } from "../model/loaded_model.ts";
 import type { Policy } from "../policies/policies.ts";
-import type { Dispatcher, RunState } from "./dispatcher.ts";
+import type { Dispatcher, RunPort } from "./dispatcher.ts";
 import { BacklogDispatcher } from "./backlog_dispatcher.ts";
 import { QueueDispatcher } from "./queue_dispatcher.ts";
 import { withAntiAffinity } from "../../workloads/changes/anti_affinity.ts";
@@ -25,7 +25,7 @@ export function queueFor({ isRecorded }: Workload): SchedulerConfig["queue"] {
 
 /** @param placements the last node of each pod, which the run updates */
 export function openLives(
-  run: RunState,
+  run: RunPort,
   departures: Departures,
   times: PodTimes,
   placements: readonly string[],
@@ -36,7 +36,7 @@ export function openLives(
 }
 
 /** The dispatcher adds the workload's nodes to the run's scheduler. */
-export function openDispatcher(run: RunState, policy: Policy, model?: LoadedModel): Dispatcher {
+export function openDispatcher(run: RunPort, policy: Policy, model?: LoadedModel): Dispatcher {
   if (policy.queue) return new QueueDispatcher(run, policy.queue(), model?.bootMillis ?? 0);
   const hasSpeeds = model?.hasSpeed ?? false;
   return run.workload.isRecorded

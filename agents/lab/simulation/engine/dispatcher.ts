@@ -2,7 +2,7 @@
 import type { JobSettings, PodRow, Power, Profile, Scheduler } from "../../../../scheduler/mod.ts";
 import type { Workload } from "../../workload.ts";
 
-/** The engine caches decimal strings of numbers, which makes them slower as keys. */
+/** V8 caches decimal strings of numbers, which makes them slower as keys. */
 export function uidOf(at: number): string {
   return at.toString(36);
 }
@@ -11,8 +11,8 @@ export function indexOf(uid: string): number {
   return parseInt(uid, 36);
 }
 
-/** Pods are identified by their index in the workload. */
-export interface RunState {
+/** A dispatcher reads the run through it, and reports its decisions. `at` is a pod's index. */
+export interface RunPort {
   readonly workload: Workload;
   readonly scheduler: Scheduler;
   readonly profile: Profile;
@@ -21,14 +21,14 @@ export interface RunState {
   /** @returns the pods of its job that have not ended */
   jobOf(at: number): readonly number[];
   start(at: number, nowMillis: number, nodeName: string): void;
-  /** @param lostMillis default: all work since the start */
-  stop(at: number, nowMillis: number, isEviction: boolean, lostMillis?: number): void;
+  /** The pod loses its node, and is pending again. @param lostMillis default: all since its start */
+  interrupt(at: number, nowMillis: number, isEviction: boolean, lostMillis?: number): void;
   /** A victim with `graceMillis` begins to terminate. */
-  terminate(at: number, nowMillis: number): void;
+  beginGrace(at: number, nowMillis: number): void;
   /** Replaces the time at which a pod ends; Infinity = none. */
-  setEnd(at: number, atMillis: number): void;
-  /** A pending job leaves. `schedule` is called again at the same time. */
-  reject(job: readonly number[], nowMillis: number): void;
+  setEnd(at: number, endMillis: number): void;
+  /** The policy rejects a pending job for good. `schedule` is called again at the same time. */
+  dropJob(job: readonly number[], nowMillis: number): void;
   configure(job: readonly number[], settings: JobSettings, nowMillis: number): void;
   setPower(nodeName: string, power: Power, nowMillis: number): void;
 }

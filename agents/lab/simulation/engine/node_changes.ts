@@ -2,16 +2,16 @@
 import type { PodRow, Power } from "../../../../scheduler/mod.ts";
 import type { NodeSwitch } from "../model/own_metrics.ts";
 import type { ClusterMeter } from "./cluster_meter.ts";
-import type { RunState } from "./dispatcher.ts";
+import type { RunPort } from "./dispatcher.ts";
 
 export class NodeChanges {
   /** Each time that a node was added, removed, or switched on or off. */
   readonly switches: NodeSwitch[] = [];
-  readonly #run: RunState;
+  readonly #run: RunPort;
   readonly #meter: ClusterMeter;
   #next = 0;
 
-  constructor(run: RunState, meter: ClusterMeter) {
+  constructor(run: RunPort, meter: ClusterMeter) {
     this.#run = run;
     this.#meter = meter;
   }

@@ -21,7 +21,7 @@ import {
   type DueEvents,
   indexOf,
   type Overlooked,
-  type RunState,
+  type RunPort,
 } from "./dispatcher.ts";
 
 const NO_PODS: readonly number[] = [];
@@ -29,7 +29,7 @@ const NO_PODS: readonly number[] = [];
 export abstract class PlacementDispatcher implements Dispatcher {
   readonly wakeMillis = Infinity;
   evictedJobs = 0;
-  protected readonly run: RunState;
+  protected readonly run: RunPort;
   /** null = a stopped pod starts over, without a delay. */
   readonly #costs: Costs | null;
   readonly #progress = new Map<number, Progress>();
@@ -37,7 +37,7 @@ export abstract class PlacementDispatcher implements Dispatcher {
   readonly #extras = new Map<number, readonly number[]>();
 
   /** @param hasSpeeds true if `setSpeed` is called */
-  constructor(run: RunState, hasSpeeds: boolean) {
+  constructor(run: RunPort, hasSpeeds: boolean) {
     const { costs } = run.workload;
     this.run = run;
     for (const node of run.workload.nodes) run.scheduler.setNode(node, 0);
@@ -106,7 +106,7 @@ export abstract class PlacementDispatcher implements Dispatcher {
     if (workload.pods[at].graceMillis === undefined) return this.#startOver(victim, now, "evict");
     const { pod, nodeName } = scheduler.table.pod(victim.uid)!;
     scheduler.setAssigned({ ...pod, terminating: true, evicted: true }, nodeName, now);
-    if (!pod.terminating) this.run.terminate(at, now);
+    if (!pod.terminating) this.run.beginGrace(at, now);
   }
 
   protected perform(action: Action, now: number): void {
@@ -142,7 +142,7 @@ export abstract class PlacementDispatcher implements Dispatcher {
     for (const at of this.#requested(job)) {
       this.remove(at, now);
       this.run.setEnd(at, Infinity);
-      this.run.stop(at, now, reason === "evict", this.#lose(at, now, reason));
+      this.run.interrupt(at, now, reason === "evict", this.#lose(at, now, reason));
     }
     this.submit(job, now);
   }

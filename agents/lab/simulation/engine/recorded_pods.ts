@@ -2,7 +2,7 @@
 import { NO_VOLUMES, type PodSpecRow } from "../../../../scheduler/mod.ts";
 import { compareReplay } from "../../workloads/recording/compare_replay.ts";
 import type { Departures } from "./departures.ts";
-import { type RunState, uidOf } from "./dispatcher.ts";
+import { type RunPort, uidOf } from "./dispatcher.ts";
 import type { PodTimes, TimesResult } from "./pod_times.ts";
 import type { PodLives, RecordedResult } from "./pod_lives.ts";
 
@@ -20,7 +20,7 @@ export function onFirstNode(spec: PodSpecRow, node: string): PodSpecRow {
 }
 
 export class RecordedPods implements PodLives {
-  readonly #run: RunState;
+  readonly #run: RunPort;
   readonly #departures: Departures;
   readonly #times: PodTimes;
   /** The last node of each pod; "" = none. */
@@ -30,7 +30,7 @@ export class RecordedPods implements PodLives {
   #cancelled = 0;
 
   constructor(
-    run: RunState,
+    run: RunPort,
     departures: Departures,
     times: PodTimes,
     placements: readonly string[],

@@ -3,14 +3,14 @@
  * that have done the work for which their speed was valid.
  */
 import { Departures } from "../engine/departures.ts";
-import { type Dispatcher, indexOf, type RunState, uidOf } from "../engine/dispatcher.ts";
+import { type Dispatcher, indexOf, type RunPort, uidOf } from "../engine/dispatcher.ts";
 import type { JobSettingsLog } from "./job_settings.ts";
 import type { LoadedModel } from "./loaded_model.ts";
 import { checkedSpeed, type JobKey, jobKeyOf, modelJobOf, modelNodeOf } from "./views.ts";
 import type { RunningJob, UsedNode } from "./workload_model.ts";
 
 export class Speeds {
-  readonly #run: RunState;
+  readonly #run: RunPort;
   readonly #model: LoadedModel;
   readonly #settings: JobSettingsLog;
   readonly #nodes = new Set<string>();
@@ -20,7 +20,7 @@ export class Speeds {
   readonly #limited = new Map<JobKey, number>();
   readonly #due: Departures;
 
-  constructor(run: RunState, model: LoadedModel, settings: JobSettingsLog) {
+  constructor(run: RunPort, model: LoadedModel, settings: JobSettingsLog) {
     this.#run = run;
     this.#model = model;
     this.#settings = settings;
