@@ -53,7 +53,7 @@ export interface ClusterConfig
 /** The settings with their parsed and validated files. */
 export interface Prepared {
   readonly config: ClusterConfig;
-  readonly startServer: Awaited<ReturnType<typeof prepareApiServer>>;
+  readonly openApiServer: Awaited<ReturnType<typeof prepareApiServer>>;
   readonly scheduler: LoadedSchedulerConfig & { readonly policy: string | null };
   readonly log: Log;
 }
@@ -83,14 +83,14 @@ export async function prepare(config: ClusterConfig): Promise<Prepared> {
   };
   await checkPolicyFile(scheduler.policy);
   await checkClock(join(serving.pkiDirectory, "ca.crt"), systemClock.nowMillis());
-  const startServer = await prepareApiServer({ ...config, ...serving }, log);
+  const openApiServer = await prepareApiServer({ ...config, ...serving }, log);
   if (!isLoopbackHost(config.bind) && Deno.build.os === "linux" && Deno.uid() === 0) {
     // A killed `up` leaves the rule that closes its port to other machines.
     await (await import("./addons/api_filter.ts")).removeApiFilters(config.port);
   }
   await makeDataDirectory(config.dataDir);
   await readKubeconfigFile(config.kubeconfig);
-  return { config, startServer, scheduler, log };
+  return { config, openApiServer, scheduler, log };
 }
 
 /**

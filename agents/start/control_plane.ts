@@ -64,7 +64,7 @@ export async function startStore(
 
 /** @param forks serves the web UI's requests about forks; absent = it has none */
 export async function startApiServer(
-  { config, log, logs, parts, progress, startServer }: Starting,
+  { config, log, logs, parts, progress, openApiServer }: Starting,
   datastore: Datastore,
   forks?: ServingDeps["forks"],
 ): Promise<RunningPlane> {
@@ -76,7 +76,7 @@ export async function startApiServer(
   }
   const serverLog = logs.of("kube-apiserver", log);
   const { value: server } = await progress.step("API server", () =>
-    startServer({
+    openApiServer({
       ...{ datastore, kubelets, forks, operations: config.operations, log: serverLog },
       components: () => Array.from(health, ([name, problem]) => ({ name, problem })),
       metrics: () => metrics.flatMap((lines) => lines()),

@@ -46,14 +46,14 @@ export function showControlPlane(
 
 /**
  * Applies the manifests, and starts the command's operations.
- * @param name of the server; null = `balsa up`
+ * @param serverName null = `balsa up`
  */
 export async function startOperations(
   { config, log, logs, parts }: Starting,
   { clientOf }: RunningPlane,
-  name: string | null,
+  serverName: string | null,
 ): Promise<void> {
-  const context = { name, clientOf, log };
+  const context = { name: serverName, clientOf, log };
   parts.push({ name: "manifests", stop: await startManifests(config.dataDir, context) });
   const logged = { ...context, log: logs.of("kube-apiserver", log) };
   for (const { name, start } of config.operations) parts.push({ name, stop: await start(logged) });

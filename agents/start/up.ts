@@ -66,6 +66,7 @@ export async function bringUp(
       ...config.nodes,
       nodeName,
     });
+    // `server/server.ts` has the same steps from here on.
     await removeEarlierEndpoints(plane);
     await startPrograms(starting, plane, localPrograms);
     if (hasContainers) await keepNodeName(dataDir, name);

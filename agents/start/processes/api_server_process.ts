@@ -50,7 +50,7 @@ export async function bringUpApiServer(
     ...config,
     readGivenPki: async () => unused.pop() ?? await readGivenPki(config),
   };
-  const startServer = await prepareApiServer(serving, log);
+  const openApiServer = await prepareApiServer(serving, log);
   if (config.kubeconfig !== null) await readKubeconfigFile(config.kubeconfig);
   const running = await runParts(async (parts) => {
     const { value: datastore } = await progress.step("datastore", async () => {
@@ -62,7 +62,7 @@ export async function bringUpApiServer(
     parts.push({ name: "datastore", stop: () => datastore.close() });
     const { value: { api, onRenewal, url } } = await progress.step(
       "API server",
-      () => startServer({ datastore, log }),
+      () => openApiServer({ datastore, log }),
     );
     parts.push({ name: "API server", stop: () => api.close() });
     // The CA of a given certificate is unknown, and the CAs of clients must not vouch for servers.

@@ -4,11 +4,15 @@
  */
 import { join } from "node:path";
 import { sleep, systemClock } from "../../machine/clock.ts";
-import type { KubeletFlags } from "../../flags/kubelet_flags.ts";
 import type { NodeSettings } from "../../flags/node_settings.ts";
 import { connectRuntime, recordedSocket, usualSocket } from "../node/container_runtime.ts";
 import { type ServerAdvice, ServerUnreachableError } from "../processes/reach_server.ts";
-import { checkRoot, runNodeProcess, startKubelet } from "../processes/kubelet_process.ts";
+import {
+  checkRoot,
+  type NodeFlags,
+  runNodeProcess,
+  startKubelet,
+} from "../processes/node_process.ts";
 import { forgetServingPair } from "../node/certificates/serving_certificate.ts";
 import { checkedNodeName } from "../node/node_name.ts";
 import { chooseRoot, isKubeletRunning, takeRoot } from "../node/node_directories.ts";
@@ -37,14 +41,13 @@ const RETRY_MILLIS = 500;
 export interface AgentConfig extends
   JoinFlags,
   Omit<
-    KubeletFlags,
+    NodeFlags,
     | "bootstrapKubeconfig"
     | "clusterDns"
     | "containerRuntimeEndpoint"
     | "hostnameOverride"
     | "kubeconfig"
     | "networkPolicyKubeconfig"
-    | "rootDir"
   > {
   /** Settings of the components other than the kubelet. */
   readonly node: NodeSettings;
@@ -68,24 +71,32 @@ export async function bringUpAgent(
   const standby = await standByIfInstalled(config);
   const kubeconfig = join(dataDir, "kubeconfig");
   const hasJoined = await ensureMembership(kubeconfig, config, print);
-  // Without a response, it tries the address of `--server`; then it waits or exits.
-  for (let hasJustMoved = false;;) {
+  let hasJustMoved = false;
+  for (;;) {
     try {
       return await startAgent(config, { hasJoined, kubeconfig, runtime, standby }, print);
     } catch (error) {
       if (!(error instanceof ServerUnreachableError)) throw error;
-      const moved: string | null = hasJustMoved
-        ? null
-        : await findMovedServer(kubeconfig, config.server);
-      hasJustMoved = moved !== null;
-      if (hasJustMoved) print(`the server has moved to ${moved}`);
-      else if (standby?.isActive) {
-        // An exit would end the guard of isolated pods.
-        print(`${error.message}; this node keeps its network and waits: ${error.advice}`);
-        await sleep(systemClock, RETRY_MILLIS);
-      } else throw error;
+      // Other addresses are tried once after each pause.
+      hasJustMoved = !hasJustMoved && await followMovedServer(kubeconfig, config, print);
+      if (hasJustMoved) continue;
+      // An exit would end the guard of isolated pods.
+      if (!standby?.isActive) throw error;
+      print(`${error.message}; this node keeps its network and waits: ${error.advice}`);
+      await sleep(systemClock, RETRY_MILLIS);
     }
   }
+}
+
+/** @returns true if the server responds at another address, which the kubeconfig then has */
+async function followMovedServer(
+  kubeconfig: string,
+  { server }: AgentConfig,
+  print: (line: string) => void,
+): Promise<boolean> {
+  const moved = await findMovedServer(kubeconfig, server);
+  if (moved !== null) print(`the server has moved to ${moved}`);
+  return moved !== null;
 }
 
 /** A second agent would remove the guard of the first; systemd starts only one. */
@@ -122,7 +133,7 @@ async function startAgent(
   const servers = await KnownServers.read(join(dataDir, SERVERS_FILE));
   const connection = { otherServers: () => servers.list(), pingMillis: PING_MILLIS };
   const access = { connection, advice: ADVICE, followsAuthority: true };
-  const flags = kubeletFlagsOf(config, joined);
+  const flags = nodeFlagsOf(config, joined);
   const running = await runNodeProcess(flags, access, print, async (node) => {
     const { context, name, context: { client, log, parts } } = node;
     const removeOwnPods = () => removePods(config, runtime);
@@ -145,7 +156,7 @@ async function startAgent(
   return { ...running, remains: CONTAINERS_REMAIN };
 }
 
-function kubeletFlagsOf(config: AgentConfig, { kubeconfig, runtime }: Joined): KubeletFlags {
+function nodeFlagsOf(config: AgentConfig, { kubeconfig, runtime }: Joined): NodeFlags {
   return {
     ...config,
     clusterDns: [],
@@ -154,7 +165,6 @@ function kubeletFlagsOf(config: AgentConfig, { kubeconfig, runtime }: Joined): K
     bootstrapKubeconfig: null,
     containerRuntimeEndpoint: runtime,
     hostnameOverride: config.nodeName,
-    rootDir: config.rootDir ?? config.dataDir,
   };
 }
 

@@ -10,7 +10,7 @@ import type { NodeSettings } from "../../flags/node_settings.ts";
 import { findNft } from "../../machine/nft.ts";
 import type { ComponentContext } from "../processes/component.ts";
 import { leaveExistingAddons } from "../node/existing_addons.ts";
-import type { NodeServices } from "../processes/kubelet_process.ts";
+import type { NodeServices } from "../processes/node_process.ts";
 
 /** Errors: rejects with ApiError. */
 export async function findAgentServices(
