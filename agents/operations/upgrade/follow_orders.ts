@@ -22,7 +22,7 @@ import {
 import { mailboxOf, ORDER, post, REPORT } from "./mailbox.ts";
 import { type Action, type Report, verifyOrder } from "./orders.ts";
 import { prepareRelease } from "./prepare_release.ts";
-import { type Release, releaseName, runningRelease } from "./release.ts";
+import { isEarlier, type Release, releaseName, runningRelease } from "./release.ts";
 
 /** Interval at which the state is read while a step runs. */
 const POLL_MILLIS = 250;
@@ -41,7 +41,8 @@ export async function followOrders(
   const running = await runningRelease();
   if (running === null) return () => {};
   const service = { ...given, dataDir: resolve(given.dataDir) };
-  if (service.role === "server" && (await findTrial(service.dataDir))?.isUndo === false) {
+  const trial = service.role === "server" ? await findTrial(service.dataDir) : null;
+  if (trial !== null && isEarlier(trial.from, { release: "", version: "1.5.0" })) {
     await (await import("./served_routes.ts")).checkServedRoutes(client);
   }
   const follower = new Follower(service, running, client, log);

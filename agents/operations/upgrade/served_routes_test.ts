@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { MemoryApi } from "../../../tests/fakes/memory_api.ts";
-import { CONTROLLER, REFUSED_ANNOTATION } from "../../addons/ingress/plan/classes.ts";
+import { CONTROLLER } from "../../addons/ingress/plan/classes.ts";
 import { EXTERNAL_NAMES_LABEL } from "../../addons/ingress/plan/external_names.ts";
 import { GATEWAY_RESOURCES } from "../../addons/ingress/plan/gateway/types.ts";
 import { ingressClasses, ingresses, namespaces, services } from "../../api/resources.ts";
@@ -20,10 +20,10 @@ const ingress = ({ annotations = {}, className = "balsa", hasAddress = true } = 
   status: { loadBalancer: { ingress: hasAddress ? [{ ip: "192.0.2.1" }] : [] } },
 });
 
-const route = ({ controllerName = CONTROLLER, resolved = "True" } = {}) => ({
+const route = ({ controllerName = CONTROLLER, resolved = "True", weight = 1 } = {}) => ({
   resource: GATEWAY_RESOURCES.tcproutes,
   metadata: { namespace: "edge", name: "site" },
-  spec: { rules: [{ backendRefs: [{ namespace: "shop", name: "alias", port: 80 }] }] },
+  spec: { rules: [{ backendRefs: [{ namespace: "shop", name: "alias", port: 80, weight }] }] },
   status: {
     parents: [{
       controllerName,
@@ -53,7 +53,7 @@ async function adviceFor(
 }
 
 Deno.test("an upgrade stops at a served route to an ExternalName, until that is allowed", async () => {
-  for (const user of [ingress(), route()]) {
+  for (const user of [ingress(), route(), route({ resolved: "False" })]) {
     assert.match(
       await adviceFor(user) ?? "",
       /label namespace shop balsa.dev\/allow-external-names=true$/,
@@ -68,9 +68,11 @@ Deno.test("an upgrade continues if Balsa does not serve such a route now", async
   const users = [
     ingress({ className: "traefik" }),
     ingress({ hasAddress: false }),
-    ingress({ annotations: { [REFUSED_ANNOTATION]: "closed" } }),
+    ingress({
+      annotations: { "nginx.ingress.kubernetes.io/permanent-redirect": "https://new.example" },
+    }),
     route({ controllerName: "traefik.io/gateway-controller" }),
-    route({ resolved: "False" }),
+    route({ weight: 0 }),
   ];
   for (const user of users) assert.equal(await adviceFor(user), null);
 });
