@@ -133,6 +133,17 @@ const CASES: Record<string, (place: Place, major: number) => Promise<void>> = {
     await place.client.delete(persistentVolumeClaims, { namespace: place.namespace, name: "data" });
     await place.install([SETTINGS]);
   },
+  /** The pods of the failed installation can have written to the claim. */
+  async corrected(place) {
+    const hooks = [claim("data"), LOGIN].map((one) => hook(one, "pre-install"));
+    const invalid = withMetadata(SETTINGS, { labels: { team: "web shop" } });
+    await place.declare([...hooks, invalid], /^HelmFailed:.*web shop/s);
+    const before = await place.uids();
+    assert.deepEqual(Object.keys(before), ["data", "login"]);
+    await place.install([...hooks, SETTINGS]);
+    const { settings: _, ...after } = await place.uids();
+    assert.deepEqual(after, before);
+  },
   async renamed(place, major) {
     const objects = [claim("data"), LOGIN];
     await place.install([...objects, SETTINGS], "app", { isUnreadable: major === 3 });
