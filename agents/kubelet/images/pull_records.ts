@@ -1,7 +1,7 @@
 /**
  * Records which credentials pulled an image: a pod can use a local image if it was pulled without a
- * login or imported by hand, or if the pod has a login that pulled it, or the Secret that had it. Others have to pull it from
- * the registry.
+ * login or imported by hand, or if the pod has a login that pulled it, or the Secret that had it.
+ * Others have to pull it from the registry.
  * Source: pkg/kubelet/images/pullmanager (v1.36).
  */
 import { readOrSetAside, writeDurably } from "../../../store/base/files/durable_file.ts";
@@ -160,6 +160,15 @@ export class PullRecords {
       throw error;
     });
   }
+}
+
+/** True if a file of records keeps an image from some pods. */
+export async function restrictsImages(path: string): Promise<boolean> {
+  const found = await Deno.readTextFile(path).then(JSON.parse).catch(() => null);
+  const isPublic = (names: Records["images"][string]) =>
+    Object.values(names).some(({ byAnybody }) => byAnybody);
+  return isRecords(found) &&
+    (found.begun.length > 0 || !Object.values(found.images).every(isPublic));
 }
 
 function isRecords(value: Partial<Records> | null): value is Records {

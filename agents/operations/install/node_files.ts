@@ -3,6 +3,7 @@
  * whole disk, so everything is removed by its name.
  */
 import { dirname, join } from "node:path";
+import { restrictsImages } from "../../kubelet/images/pull_records.ts";
 import { removeLogs } from "../../kubelet/perform.ts";
 import { unmount } from "../../kubelet/volumes/mount_points.ts";
 import { isPodUid, podUidsIn } from "../../kubelet/volumes/pod_directories.ts";
@@ -28,7 +29,6 @@ const STATE_FILES = [
   "imported-images.json",
   "pki/kubelet-server-current.pem",
   "pod-addresses.json",
-  "pulled-images.json",
   "wireguard.key",
   "balsa.json",
 ];
@@ -53,7 +53,7 @@ export async function unmountVolumes(root: string): Promise<string> {
 }
 
 /**
- * Removes a kubelet's files, except for persistent volumes.
+ * Removes a kubelet's files, except for persistent volumes and the records of private images.
  * @param uids of the pods whose logs are removed
  * @returns text about what remains
  * Errors: rejects with MountedError if a volume is still mounted.
@@ -75,6 +75,9 @@ export async function removeFiles(root: string, uids: ReadonlySet<string>): Prom
     await removeSockets(directory);
     await removeIfEmpty(directory);
   }
+  // Images stay in the runtime, and a later kubelet would give one without a record to every pod.
+  const pulls = join(root, "pulled-images.json");
+  if (!await restrictsImages(pulls)) await removeStateFile(pulls);
   for (const name of STATE_FILES) await removeStateFile(join(root, name));
   const logs = [logRoot, join(dirname(logRoot), "containers"), join(root, "logs")];
   for (const directory of [...logs, ...DIRECTORIES.map((name) => join(root, name)), root]) {

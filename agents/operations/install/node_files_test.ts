@@ -2,6 +2,7 @@
 import assert from "node:assert/strict";
 import { join } from "node:path";
 import { listTree, writeTree } from "../../../tests/file_tree.ts";
+import { PullRecords } from "../../kubelet/images/pull_records.ts";
 import { removeDirectoriesExcept } from "../../kubelet/volumes/pod_volumes.ts";
 import { forgetServingPair } from "../../start/node/certificates/serving_certificate.ts";
 import { claimRoot } from "../../start/node/node_directories.ts";
@@ -91,4 +92,16 @@ Deno.test("a root in which plugins have left only sockets is removed", async () 
   const printed = await removeFiles(root, new Set());
   for (const listener of listeners) listener.close();
   assert.equal(printed, `${root} was removed`);
+});
+
+Deno.test("after a clean-up, an image that was pulled with a login still needs that", async () => {
+  for (const login of [{ username: "shop", password: "secret" }, null]) {
+    using disk = temporaryDirectory();
+    await writeTree(disk.path, ["root/wireguard.key"]);
+    const [root, image] = [join(disk.path, "root"), "registry.example/shop:1"];
+    const open = () => new PullRecords(join(root, "pulled-images.json"));
+    await open().end(image, { imageId: "1", login, imageIds: ["1"] });
+    assert.match(await removeFiles(root, new Set()), login ? /pulled-images.json$/ : /was removed/);
+    assert.equal(await open().allows("1", image, () => Promise.resolve([])), login === null);
+  }
 });
