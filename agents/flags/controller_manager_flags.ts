@@ -43,7 +43,7 @@ export const CONTROLLER_FLAGS = {
   "concurrent-disruption-syncs": [integer(1), "1", "number of PodDisruptionBudgets that are synced at the same time"],
   "max-endpoints-per-slice": [integer(1, 1_000), "100", "maximum number of endpoints in an EndpointSlice"],
   "mirroring-max-endpoints-per-subset": [integer(1, 1_000), "1000", "maximum number of addresses mirrored to an EndpointSlice per subset of Endpoints"],
-  "legacy-service-account-token-clean-up-period": [millis, "8760h", "time without use after which legacy service account tokens (Secrets) are marked as invalid, and later deleted"],
+  "legacy-service-account-token-clean-up-period": [millis, "8760h", "time without use after which legacy service account tokens (Secrets) are marked as invalid, and later deleted; only kube-apiserver records that use"],
   "terminated-pod-gc-threshold": [integer(0), "12500", "number of terminated pods above which the oldest are deleted; 0 = no limit"],
 } as const satisfies FlagTable;
 
