@@ -107,3 +107,21 @@ Deno.test("a component's list decodes large objects in several turns", () =>
       assert.ok(Math.max(...perTurn.map(({ length }) => length)) <= 8);
     }, { store: writer.store });
   }));
+
+Deno.test("a list of metadata has that of the objects, also after one has changed", () =>
+  withApi(async (api) => {
+    const accept = `application/json;as=PartialObjectMetadataList;${META}`;
+    const annotations = { large: "a".repeat(100_000) };
+    await api.ask("POST", SECRETS, { metadata: { name: "a" }, data });
+    await api.ask("POST", SECRETS, { metadata: { name: "b", annotations } });
+    for (const n of ["1", "2"]) {
+      const { items } = (await list(api, "")).json;
+      const kind = { kind: "PartialObjectMetadata", apiVersion: "meta.k8s.io/v1" };
+      assert.deepEqual(
+        (await list(api, "", accept)).json.items,
+        items.map(({ metadata }) => ({ ...kind, metadata })),
+      );
+      const changed = { ...items[0], metadata: { ...items[0].metadata, labels: { n } } };
+      assert.equal((await api.ask("PUT", `${SECRETS}/a`, changed)).status, 200);
+    }
+  }));

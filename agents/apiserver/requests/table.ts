@@ -1,14 +1,13 @@
 /**
- * Objects as a Table, which kubectl prints, and as metadata only.
+ * Objects as a Table, which kubectl prints.
  * Source: meta/v1 Table, printers' default columns.
  */
 import type { KubeObject, ListMeta } from "../../api/meta.ts";
+import { META_VERSION } from "../../api/partial_metadata.ts";
 import type { Resource, TableColumn } from "../../api/resource.ts";
 
 /** The part of each object that a row includes. */
 export type IncludeObject = "None" | "Metadata" | "Object";
-
-const META_VERSION = "meta.k8s.io/v1";
 
 /** The first column of every resource without its own columns. */
 export const NAME_COLUMN: TableColumn = {
@@ -93,14 +92,4 @@ function rowOf(
   if (parts.include === "Object") return { cells, object: { ...object, metadata } };
   const { apiVersion = META_VERSION } = parts;
   return { cells, object: { kind: "PartialObjectMetadata", apiVersion, metadata } };
-}
-
-/** An object's metadata alone. */
-export function partialOf(object: KubeObject): Record<string, unknown> {
-  return { kind: "PartialObjectMetadata", apiVersion: META_VERSION, metadata: object.metadata };
-}
-
-/** A PartialObjectMetadataList without its items. */
-export function partialListOf(metadata: ListMeta): Record<string, unknown> {
-  return { kind: "PartialObjectMetadataList", apiVersion: META_VERSION, metadata };
 }
