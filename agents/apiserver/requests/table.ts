@@ -2,7 +2,7 @@
  * Objects as a Table, which kubectl prints.
  * Source: meta/v1 Table, printers' default columns.
  */
-import type { KubeObject, ListMeta } from "../../api/meta.ts";
+import type { KubeObject, ListMeta, ObjectMeta } from "../../api/meta.ts";
 import { META_VERSION } from "../../api/partial_metadata.ts";
 import type { Resource, TableColumn } from "../../api/resource.ts";
 
@@ -86,10 +86,17 @@ function rowOf(
     parts.isBookmark ? "" : column.cell(object, parts.nowMillis)
   );
   if (parts.include === "None") return { cells };
-  const metadata = parts.dropsManagers
-    ? { ...object.metadata, managedFields: undefined }
-    : object.metadata;
+  const metadata = parts.dropsManagers ? withoutManagedFields(object.metadata) : object.metadata;
   if (parts.include === "Object") return { cells, object: { ...object, metadata } };
   const { apiVersion = META_VERSION } = parts;
   return { cells, object: { kind: "PartialObjectMetadata", apiVersion, metadata } };
+}
+
+/** Unlike a spread, it does not make an object from the store decode and retain them. */
+function withoutManagedFields(metadata: ObjectMeta): Record<string, unknown> {
+  const copy: Record<string, unknown> = {};
+  for (const name in metadata) {
+    if (name !== "managedFields") copy[name] = metadata[name as keyof ObjectMeta];
+  }
+  return copy;
 }
