@@ -17,8 +17,8 @@ export interface Figure {
   readonly peerName?: string;
 }
 
-/** The default of `peerKey` is `key` with the prefix `Peer`. */
-export type Measure = readonly [key: string, name: string, unit: string, peerKey?: string];
+/** The peer's value has the key with the prefix `Peer`. */
+export type Measure = readonly [key: string, name: string, unit: string];
 
 /** Values in addition to a row's main one. */
 const MEASURES: readonly Measure[] = [
@@ -31,14 +31,9 @@ const MEASURES: readonly Measure[] = [
   ["WrittenKb", "written", "kB"],
   ["TransferMbPerSecond", "transfers", "MB/s"],
   ["LatencyPerc99", "p99 at full load", "ms"],
-  ["HalfLoadPerc50", "p50 at half load", "ms"],
-  ["HalfLoadPerc99", "p99 at half load", "ms"],
-  ["SameLoadPerc50", "p50 at equal rates", "ms", "PeerHalfLoadPerc50"],
-  ["SameLoadPerc99", "p99 at equal rates", "ms", "PeerHalfLoadPerc99"],
   ["EqualRatePerc50", "p50 at equal rates", "ms"],
   ["EqualRatePerc99", "p99 at equal rates", "ms"],
   ["OneClientPerc50", "p50 with one client", "ms"],
-  ["OneClientPerc99", "p99 with one client", "ms"],
 ];
 
 /** True if less is better. */
@@ -57,8 +52,8 @@ export function figuresOf(item: DataItem): Figure[] {
   const names = { row: labels.Name, peerName: labels.Peer };
   const peerOf = (key: string) => ({ peer: data[key], peerRuns: samples?.[key] });
   const others = MEASURES.filter(([key]) => key in data)
-    .map(([key, measure, unit, peerKey = `Peer${key}`]) => (
-      { ...names, measure, unit, own: data[key], ownRuns: samples?.[key], ...peerOf(peerKey) }
+    .map(([key, measure, unit]) => (
+      { ...names, measure, unit, own: data[key], ownRuns: samples?.[key], ...peerOf(`Peer${key}`) }
     ));
   const isRepeated = data.Min < data.Max || Number(labels.Samples) > 1;
   const extremes = isRepeated ? [data.Min, data.Max] : undefined;

@@ -76,9 +76,9 @@ Deno.test("a measure that several rows lose is listed for each of them", () => {
   ]);
 });
 
-Deno.test("a latency at the peer's half load is compared with the peer's at that load", () => {
-  const data = { Average: 2, Peer: 1, HalfLoadPerc99: 7, SameLoadPerc99: 200 };
-  const patch = row("patch", "requests/s", { ...data, PeerHalfLoadPerc99: 40 });
+Deno.test("a latency is a loss although the rate leads", () => {
+  const data = { Average: 2, Peer: 1, EqualRatePerc99: 200 };
+  const patch = row("patch", "requests/s", { ...data, PeerEqualRatePerc99: 40 });
   assert.deepEqual(lossesIn("clients", patch), [[
     "API server, **p99 at equal rates**: patch",
     0.2,
