@@ -96,7 +96,10 @@ function rowOf(
 function withoutManagedFields(metadata: ObjectMeta): Record<string, unknown> {
   const copy: Record<string, unknown> = {};
   for (const name in metadata) {
-    if (name !== "managedFields") copy[name] = metadata[name as keyof ObjectMeta];
+    if (name === "managedFields") continue;
+    const value = metadata[name as keyof ObjectMeta];
+    // A frozen array makes `JSON.stringify` four times slower.
+    copy[name] = Array.isArray(value) ? [...value] : value;
   }
   return copy;
 }

@@ -20,14 +20,13 @@ interface Summary {
   initializing: boolean;
 }
 
-const summaries = new WeakMap<KubeObject, Summary>();
+let last: { readonly object: KubeObject; readonly summary: Summary } | null = null;
 
-/** Caches the summary, which several columns of a row use; objects are frozen and shared. */
+/** Several columns of a row use the summary. */
 function summaryOf(object: KubeObject): Summary {
-  const known = Object.isFrozen(object) ? summaries.get(object) : undefined;
-  if (known !== undefined) return known;
+  if (last?.object === object) return last.summary;
   const summary = summarise(object as Pod);
-  if (Object.isFrozen(object)) summaries.set(object, summary);
+  if (Object.isFrozen(object)) last = { object, summary };
   return summary;
 }
 
