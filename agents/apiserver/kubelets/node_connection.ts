@@ -36,7 +36,7 @@ export async function connectNode(
   const place = { host: found[0].address, port };
   const { promise, resolve, reject } = Promise.withResolvers<Duplex>();
   const socket = dial === undefined
-    ? connect(place, () => resolve(socket))
+    ? connect({ ...place, noDelay: true }, () => resolve(socket))
     : connectTls(place, { ...tlsClientOf(dial), serverName: hostname }, () => resolve(socket));
   const late = () => socket.destroy(new Error(`${hostname}:${port} did not respond in time`));
   const timer = setTimeout(late, CONNECT_TIMEOUT_MILLIS);

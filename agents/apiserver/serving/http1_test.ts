@@ -140,3 +140,24 @@ listeningTest(
     }, /reset|Broken pipe/i);
   },
 );
+
+listeningTest(
+  "HTTP/1.1: the end of a response does not wait for a delayed acknowledgement",
+  async (api, port) => {
+    const path = "/api/v1/namespaces/default/configmaps";
+    await api.ask("POST", path, { metadata: { name: "m" }, data: { text: "a".repeat(100_000) } });
+    const { ca: { certificate: ca }, admin: { certificate: cert, key } } = api.server.pki;
+    const agent = new Agent({ keepAlive: true, ca, cert, key });
+    const millis: number[] = [];
+    for (let i = 0; i < 40; i++) {
+      const started = performance.now();
+      const outgoing = request({ host: "127.0.0.1", port, path, agent }).end();
+      const [answer] = await once(outgoing, "response");
+      await once(answer.resume(), "end");
+      millis.push(performance.now() - started);
+    }
+    agent.destroy();
+    // Linux delays it by 40 ms, except at the start of a connection.
+    assert.ok(millis.slice(10).filter((one) => one < 35).length >= 10, millis.join());
+  },
+);

@@ -13,6 +13,7 @@ export async function connectAddress(hostname: string, port: number): Promise<By
   }
   const signal = AbortSignal.timeout(CONNECT_TIMEOUT_MILLIS);
   const connection = await Deno.connect({ hostname, port, signal });
+  connection.setNoDelay(true);
   const writer = connection.writable.getWriter();
   // Closing Deno's own stream would end the other direction too.
   const writable = new WritableStream<Uint8Array>({

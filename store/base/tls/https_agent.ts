@@ -14,7 +14,7 @@ export class HttpsAgent extends Agent {
   override createConnection({ host, port, timeout, tlsClient = {} }: Options): TLSSocket {
     const socket = connectTls({ host: host!, port: Number(port) }, tlsClient);
     if (timeout !== undefined) socket.setTimeout(timeout);
-    return socket.setNoDelay(true);
+    return socket;
   }
 }
 

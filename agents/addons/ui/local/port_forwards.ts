@@ -59,7 +59,8 @@ export class PortForwards implements Backend {
     if (this.#opened.size >= MAX_FORWARDS) {
       throw badRequest(`${MAX_FORWARDS} ports are forwarded already; stop one of them`);
     }
-    const server = createServer({ allowHalfOpen: true }, (socket) => this.#serve(opened, socket));
+    const options = { allowHalfOpen: true, noDelay: true };
+    const server = createServer(options, (socket) => this.#serve(opened, socket));
     const opened: Opened = { target, server, sockets: new Set(), problem: "" };
     await new Promise<void>((resolve, reject) => {
       server.on("error", ({ message }) => {
