@@ -16,6 +16,11 @@ import { untilPasses } from "../until.ts";
 
 const APPLY = "application/apply-patch+yaml";
 const [LOGIN, SETTINGS] = [objectOf("v1 Secret", "login"), objectOf("v1 ConfigMap", "settings")];
+const INVALID = withMetadata(SETTINGS, { labels: { team: "web shop" } });
+const claimWith = (spec: object) => ({
+  ...claim("data"),
+  spec: { ...claim("data").spec, ...spec },
+});
 /** Balsa's parser rejects a repeated key, and Helm 3 does not. */
 const UNREADABLE = `{{ if .Values.isUnreadable }}
 ---
@@ -135,14 +140,23 @@ const CASES: Record<string, (place: Place, major: number) => Promise<void>> = {
   },
   /** The pods of the failed installation can have written to the claim. */
   async corrected(place) {
-    const hooks = [claim("data"), LOGIN].map((one) => hook(one, "pre-install"));
-    const invalid = withMetadata(SETTINGS, { labels: { team: "web shop" } });
-    await place.declare([...hooks, invalid], /^HelmFailed:.*web shop/s);
+    const hooks = [claimWith({ volumeName: "data" }), LOGIN].map((one) => hook(one, "pre-install"));
+    await place.declare([...hooks, INVALID], /^HelmFailed:.*web shop/s);
     const before = await place.uids();
     assert.deepEqual(Object.keys(before), ["data", "login"]);
     await place.install([...hooks, SETTINGS]);
     const { settings: _, ...after } = await place.uids();
     assert.deepEqual(after, before);
+  },
+  /** A claim without a volume has no data. */
+  async unbound(place) {
+    const hookOf = (storageClassName: string) =>
+      hook(claimWith({ storageClassName }), "pre-install");
+    await place.declare([hookOf("fsat"), INVALID], /^HelmFailed:.*web shop/s);
+    await place.install([hookOf("fast"), SETTINGS]);
+    const target = { namespace: place.namespace, name: "data" };
+    const { spec } = await place.client.get(persistentVolumeClaims, target);
+    assert.equal(spec?.storageClassName, "fast");
   },
   async renamed(place, major) {
     const objects = [claim("data"), LOGIN];
