@@ -133,6 +133,7 @@ async function serveStream(connection: Deno.TcpConn, answering: Responder): Prom
   const pace = new Pace();
   let written = Promise.resolve();
   try {
+    connection.setNoDelay(true);
     for await (const message of readMessages(connection)) {
       clearTimeout(idle);
       idle = waitForMore();

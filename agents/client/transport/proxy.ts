@@ -62,7 +62,7 @@ function connectProxy(url: URL, opened: (socket: Socket) => void): Promise<Socke
     const connected = () => resolve(socket);
     const socket: Socket = url.protocol === "https:"
       ? connectTls(target, {}, connected)
-      : connectTcp(target, connected);
+      : connectTcp({ ...target, noDelay: true }, connected);
     opened(socket);
     socket.once("error", reject);
   });
