@@ -3,6 +3,7 @@ import assert from "node:assert/strict";
 import { ADMIN, readEvents, type RealApi, withApi } from "../../../tests/fakes/api_server.ts";
 import { settle } from "../../../tests/fakes/timer.ts";
 import { countedTurns } from "../../../tests/fakes/turns.ts";
+import type { KubeObject } from "../../api/meta.ts";
 import { secrets } from "../../api/resources.ts";
 import { createInProcessClient } from "../../client/in_process.ts";
 import { StoredObject } from "./stored_object.ts";
@@ -119,7 +120,7 @@ Deno.test("a list of metadata has that of the objects, also after one has change
       const kind = { kind: "PartialObjectMetadata", apiVersion: "meta.k8s.io/v1" };
       assert.deepEqual(
         (await list(api, "", accept)).json.items,
-        items.map(({ metadata }) => ({ ...kind, metadata })),
+        items.map(({ metadata }: KubeObject) => ({ ...kind, metadata })),
       );
       const changed = { ...items[0], metadata: { ...items[0].metadata, labels: { n } } };
       assert.equal((await api.ask("PUT", `${SECRETS}/a`, changed)).status, 200);
