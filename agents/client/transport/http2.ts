@@ -52,10 +52,15 @@ const SYSTEM_TIME: TransportTime = {
   after: systemClock.after,
 };
 
-/** Refused: the server has certainly not processed it. */
-type Outcome = { readonly kind: "answer"; readonly value: unknown } | { readonly kind: "refused" };
-
-const UNREAD: Outcome = { kind: "answer", value: null };
+/** A request whose caller waits. */
+interface Call {
+  readonly request: TransportRequest;
+  readonly body: Uint8Array<ArrayBuffer> | undefined;
+  /** Number of attempts so far. */
+  offers: number;
+  readonly resolve: (response: unknown) => void;
+  readonly reject: (error: unknown) => void;
+}
 
 export class Http2Transport implements Transport {
   readonly #options: TransportOptions;
@@ -96,16 +101,11 @@ export class Http2Transport implements Transport {
     if (this.#free() === null) await this.#dial();
   }
 
-  async send<T>(request: TransportRequest): Promise<T> {
-    const body = encodeBody(request);
-    for (let offer = 1;; offer++) {
-      const current = this.#readCredentials();
-      const shown = current instanceof Promise ? await current : current;
-      const client = this.#free() ?? await this.#waitFree();
-      const outcome = await this.#exchange(client, request, shown, body);
-      if (outcome.kind === "answer") return outcome.value as T;
-      if (offer === OFFERS) throw unreachable("the server accepts no requests");
-    }
+  /** Not `async`: thousands of requests can wait, and each collection would copy their frames. */
+  send<T>(request: TransportRequest): Promise<T> {
+    return new Promise((resolve, reject) =>
+      this.#offer({ request, body: encodeBody(request), offers: 0, resolve, reject } as Call)
+    );
   }
 
   async watch<T extends KubeObject>(
@@ -234,50 +234,56 @@ export class Http2Transport implements Transport {
     return stream;
   }
 
-  /** Errors: rejects with ApiError. */
-  #exchange(
-    client: Http2Client,
-    request: TransportRequest,
-    shown: Credentials,
-    body: Uint8Array<ArrayBuffer> | undefined,
-  ): Promise<Outcome> {
-    return new Promise((resolve, reject) => {
-      const stream = this.#open(client, request, shown, body);
-      const text = new BodyText();
-      const expire = () => {
-        stream.reset();
-        finish(this.#late());
-        this.#leaveFailing(client, this.#late());
-      };
-      let stopTimer = this.#timeouts.add(this.#timeoutMillis, expire);
-      const finish = (outcome: Outcome | ApiError) => {
+  /** Sends the request when there are credentials and a free connection. */
+  async #offer(call: Call): Promise<void> {
+    try {
+      if (call.offers++ === OFFERS) throw unreachable("the server accepts no requests");
+      const current = this.#readCredentials();
+      const shown = current instanceof Promise ? await current : current;
+      this.#exchange(call, this.#free() ?? await this.#waitFree(), shown);
+    } catch (error) {
+      call.reject(error);
+    }
+  }
+
+  #exchange(call: Call, client: Http2Client, shown: Credentials): void {
+    const { request } = call;
+    const stream = this.#open(client, request, shown, call.body);
+    let text: BodyText | undefined;
+    const expire = () => {
+      stream.reset();
+      client.ended();
+      call.reject(this.#late());
+      this.#leaveFailing(client, this.#late());
+    };
+    let stopTimer = this.#timeouts.add(this.#timeoutMillis, expire);
+    stream.listen({
+      onData: (bytes) => {
+        if (!isUnread(request, stream)) (text ??= new BodyText()).push(bytes);
+        if (!request.isPatient) return;
+        const stopEarlier = stopTimer;
+        stopTimer = this.#timeouts.add(this.#timeoutMillis, expire);
+        stopEarlier();
+      },
+      onEnd: () => {
         stopTimer();
         client.ended();
-        if (outcome instanceof ApiError) reject(outcome);
-        else resolve(outcome);
-      };
-      const isUnread = () => request.isResultUnread && isSuccess(stream.headers.status);
-      stream.listen({
-        onData: (bytes) => {
-          if (!isUnread()) text.push(bytes);
-          if (!request.isPatient) return;
-          const stopEarlier = stopTimer;
-          stopTimer = this.#timeouts.add(this.#timeoutMillis, expire);
-          stopEarlier();
-        },
-        onEnd: () => {
-          if (isUnread()) return finish(UNREAD);
-          const { headers } = stream;
-          const value = request.isPatient
-            ? text.parse(headers.status, (name) => headers.get(name))
-            : text.parse(headers.status);
-          this.#credentials.failed(value, shown);
-          finish(value instanceof ApiError ? value : { kind: "answer", value });
-          this.#leaveFailing(client, value);
-        },
-        onReset: (code) =>
-          finish(code === ErrorCode.refusedStream ? { kind: "refused" } : lost(code)),
-      });
+        if (isUnread(request, stream)) return call.resolve(null);
+        const { headers } = stream;
+        const header = request.isPatient ? (name: string) => headers.get(name) : undefined;
+        const value = (text ?? new BodyText()).parse(headers.status, header);
+        this.#credentials.failed(value, shown);
+        if (value instanceof ApiError) call.reject(value);
+        else call.resolve(value);
+        this.#leaveFailing(client, value);
+      },
+      onReset: (code) => {
+        stopTimer();
+        client.ended();
+        // The server has certainly not processed it. Its connection may still be closing streams.
+        if (code === ErrorCode.refusedStream) queueMicrotask(() => this.#offer(call));
+        else call.reject(lost(code));
+      },
     });
   }
 
@@ -334,6 +340,10 @@ function isSameIdentity(left: Credentials, right: Credentials): boolean {
   return left === right ||
     (left.certificate === right.certificate && left.privateKey === right.privateKey &&
       left.ca === right.ca);
+}
+
+function isUnread({ isResultUnread = false }: TransportRequest, { headers }: Http2Stream): boolean {
+  return isResultUnread && isSuccess(headers.status);
 }
 
 function lost(code: ErrorCode): ApiError {
