@@ -73,11 +73,7 @@ export const STATIC_VALUES: readonly string[] = ["", ...LINES.split("\n").map(va
 export const STATIC_COUNT = STATIC_NAMES.length - 1;
 
 const byName = new Map<string, number>();
-const byField = new Map<string, number>();
-for (let index = STATIC_COUNT; index >= 1; index--) {
-  byName.set(STATIC_NAMES[index], index);
-  byField.set(`${STATIC_NAMES[index]}\n${STATIC_VALUES[index]}`, index);
-}
+for (let index = STATIC_COUNT; index >= 1; index--) byName.set(STATIC_NAMES[index], index);
 
 /** @returns the lowest index with this name, 0 when none */
 export function staticIndexOfName(name: string): number {
@@ -86,7 +82,11 @@ export function staticIndexOfName(name: string): number {
 
 /** @returns the index of this very field, 0 when none */
 export function staticIndexOfField(name: string, value: string): number {
-  return byField.get(`${name}\n${value}`) ?? 0;
+  // The entries of a name are adjacent.
+  for (let index = staticIndexOfName(name); index > 0 && STATIC_NAMES[index] === name; index++) {
+    if (STATIC_VALUES[index] === value) return index;
+  }
+  return 0;
 }
 
 function nameOf(line: string): string {
