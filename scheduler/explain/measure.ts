@@ -29,7 +29,7 @@ export interface Stopwatch {
 }
 
 /** Most rows that are measured; in a larger table they represent the rest. */
-const MAX_ROWS = 8192;
+const MAX_ROWS = 512;
 
 /**
  * Runs the next pod in the queue through its plugins. One with claims to devices is left alone: a

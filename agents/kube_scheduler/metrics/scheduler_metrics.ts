@@ -25,6 +25,10 @@ const POINT_BOUNDS = exponential(0.0001, 2, 12);
 const PLUGIN_BOUNDS = exponential(0.00001, 1.5, 20);
 /** Maximum number of attempts with its own label value, because this histogram has most labels. */
 const MAX_ATTEMPTS = 15;
+const ATTEMPTS_LABELS = Array.from(
+  { length: MAX_ATTEMPTS + 1 },
+  (_, attempts) => `attempts="${attempts}${attempts === MAX_ATTEMPTS ? "+" : ""}"`,
+);
 /** Interval at which the plugins are timed for one pod. */
 const SAMPLE_MILLIS = 1000;
 
@@ -102,6 +106,12 @@ export class SchedulerMetrics {
     "Duration of processing an event; events that arrive together share their mean.",
     POINT_BOUNDS,
   );
+  /** By result and profile. A new string would have to be joined and hashed for each pod. */
+  readonly #attemptLabels: Record<AttemptResult, Map<string, string>> = {
+    scheduled: new Map(),
+    unschedulable: new Map(),
+    error: new Map(),
+  };
   #nextSampleMillis = -Infinity;
   /** Receives events that only the scheduler itself can observe. */
   readonly watch: SchedulerWatch = {
@@ -114,16 +124,19 @@ export class SchedulerMetrics {
 
   /** @param millis duration of the attempt */
   attempted(entry: Entry, result: AttemptResult, millis: number): void {
-    const labels = `result="${result}",profile="${entry.profile.schedulerName}"`;
+    const { schedulerName } = entry.profile;
+    const known = this.#attemptLabels[result];
+    let labels = known.get(schedulerName);
+    if (labels === undefined) {
+      known.set(schedulerName, labels = `result="${result}",profile="${schedulerName}"`);
+    }
     this.#attempts.add(labels);
     this.#attemptSeconds.observe(labels, millis / 1000);
   }
 
   bound({ attempts, triableMs, isFlushed }: Entry, nowMillis: number): void {
-    const shown = attempts >= MAX_ATTEMPTS ? `${MAX_ATTEMPTS}+` : `${attempts}`;
-    if (triableMs !== null) {
-      this.#untilBound.observe(`attempts="${shown}"`, (nowMillis - triableMs) / 1000);
-    }
+    const labels = ATTEMPTS_LABELS[Math.min(attempts, MAX_ATTEMPTS)];
+    if (triableMs !== null) this.#untilBound.observe(labels, (nowMillis - triableMs) / 1000);
     this.#attemptsUntilBound.observe("", attempts);
     if (isFlushed) this.#boundAfterFlush.add("");
   }
