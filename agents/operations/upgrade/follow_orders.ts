@@ -44,6 +44,7 @@ export async function followOrders(
   const trial = service.role === "server" ? await findTrial(service.dataDir) : null;
   if (trial !== null && isEarlier(trial.from, { release: "", version: "1.5.0" })) {
     await (await import("./served_routes.ts")).checkServedRoutes(client);
+    await (await import("./closed_dns.ts")).checkEgressToDns(client);
   }
   const follower = new Follower(service, running, client, log);
   return () => follower.stop();
