@@ -132,9 +132,11 @@ function hashBlock(bytes: DataView, at: number): number {
 function commonLength(a: DataView, aStart: number, b: DataView, bStart: number): number {
   const most = Math.min(a.byteLength - aStart, b.byteLength - bStart);
   let length = 0;
+  // Not `getBigInt64`, which allocates its result until TurboFan has compiled the loop.
   while (
     length + 8 <= most &&
-    a.getBigInt64(aStart + length, true) === b.getBigInt64(bStart + length, true)
+    a.getInt32(aStart + length, true) === b.getInt32(bStart + length, true) &&
+    a.getInt32(aStart + length + 4, true) === b.getInt32(bStart + length + 4, true)
   ) length += 8;
   while (length < most && a.getUint8(aStart + length) === b.getUint8(bStart + length)) length++;
   return length;
