@@ -44,21 +44,31 @@ export interface Part {
 /**
  * Starts parts in order.
  * @param start adds each part when it runs
- * Errors: rejects with the error of `start`, after stopping the parts that were started.
+ * Errors: rejects with the error of `start`, after stopping the parts that were started. A part that
+ * fails to stop does not keep the others running; `stop` then rejects with the first error.
  */
 export async function runParts(
   start: (parts: Part[]) => Promise<void>,
 ): Promise<RunningCluster> {
   const parts: Part[] = [];
   const stop = async () => {
-    for (const part of parts.splice(0).reverse()) await part.stop();
+    const errors: unknown[] = [];
+    for (const part of parts.splice(0).reverse()) {
+      try {
+        await part.stop();
+      } catch (error) {
+        errors.push(error);
+      }
+    }
+    if (errors.length > 0) throw errors[0];
   };
   let failed: Promise<Error>;
   try {
     await start(parts);
     failed = Promise.race(parts.flatMap((part) => part.failed ?? []));
   } catch (error) {
-    await stop();
+    // The user needs the cause of the failed start.
+    await stop().catch(() => {});
     throw error;
   }
   return { failed, stop };
