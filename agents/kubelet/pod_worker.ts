@@ -288,7 +288,8 @@ export class PodWorker {
     // Only now: a sync that ran during the deletion might have requested more of them.
     this.#shared.sources.forget(uid);
     await this.#parts.devices.release(uid);
-    if (!isOrphan) await this.#shared.leftovers.free(known.pod);
+    // A restore of the store can have brought it back meanwhile.
+    if (!isOrphan && !this.#known.present.has(uid)) await this.#shared.leftovers.free(known.pod);
     this.#known.forget(uid);
   }
 
