@@ -38,15 +38,17 @@ interface SandboxMemory {
 
 /** A run is one container of the runtime. All keys are the ids of runs. */
 interface RunMemory {
-  /** The run whose `postStart` has not ended; a pod starts one at a time. */
+  /** From `start_container.ts`: the run whose `postStart` has not ended; one at a time. */
   starting: string | null;
-  /** Runs whose `preStop` has ended, and which have not exited. */
+  /** From `stop_container.ts`: runs whose `preStop` has ended, and which have not exited. */
   readonly stopping: Set<string>;
-  /** Runs whose successor is being started, whatever their restart policy. */
+  /** From `perform.ts`: runs whose successor is being started, whatever their restart policy. */
   readonly replaced: Set<string>;
+  /** From `probes/prober.ts`. */
   readonly probes: Map<string, ProbeState>;
+  /** From a run's start, and from `resize/resize_pod.ts`. */
   readonly sizes: Map<string, RunSize>;
-  /** When the runtime was found to have lost a run, and the sandbox that it had. */
+  /** From `lost_runs.ts`: when the runtime was found to have lost a run, and its sandbox. */
   readonly losses: Map<string, { readonly atMillis: number; readonly sandboxId: string }>;
 }
 

@@ -164,11 +164,14 @@ export class PodWorker {
       cancel();
       known.isSlow = false;
     }
-    if (!this.#shared.isSettled(known.pod)) return;
+    await this.#freeIfSettled(uid, known.pod);
+  }
+
+  /** A pod that has ended can stay in the API, but others need its cgroup and volumes. */
+  async #freeIfSettled(uid: string, pod: Pod): Promise<void> {
+    if (!this.#shared.isSettled(pod)) return;
     this.#shared.sources.references.forget(uid);
-    if (known.pod.metadata.deletionTimestamp === undefined) {
-      await this.#shared.leftovers.free(known.pod);
-    }
+    if (pod.metadata.deletionTimestamp === undefined) await this.#shared.leftovers.free(pod);
   }
 
   /** Records an Event, and adds the cause to the status of containers that wait. */
