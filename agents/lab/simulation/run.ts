@@ -153,7 +153,7 @@ function hasMetrics(model?: LoadedModel): model is LoadedModel {
  *     dispatcher.takeEvents ──▶ DueEvents: changeNode, endPods, release, markArrival
  *     dispatcher.schedule   ──▶ RunPort:   start, interrupt, beginGrace, dropJob, setEnd
  *
- * The first round can also call `schedule`, for a policy that decides between two events.
+ * The first round can also call `decideNow`, for a policy that decides between two events.
  */
 class Run implements RunPort, DueEvents {
   readonly workload: Workload;
@@ -247,7 +247,7 @@ class Run implements RunPort, DueEvents {
     this.#dispatcher.takeEvents(this, now);
     const arrived = this.#arrivals.take();
     for (const at of arrived) this.#arrive(at, now);
-    this.schedule(now);
+    this.decideNow(now);
     this.#meter.refresh();
     for (const at of arrived) this.#sampler?.arrived(gpuMilliOf(pods[at]));
     const steps = ++this.#steps;
@@ -281,7 +281,7 @@ class Run implements RunPort, DueEvents {
   }
 
   /** A rejection is reported to the policy, and can admit other jobs, so it causes another call. */
-  schedule(now: number): void {
+  decideNow(now: number): void {
     const switches = this.#nodes.switches.length;
     while (!this.#isAborted) {
       const rejected = this.#rejected;
@@ -366,7 +366,7 @@ class Run implements RunPort, DueEvents {
 
   beginGrace(at: number, now: number): void {
     this.#preemptions++;
-    this.#lives.terminate(at, now);
+    this.#lives.beginGrace(at, now);
   }
 
   dropJob(job: readonly number[], now: number): void {

@@ -41,12 +41,15 @@ export interface DueEvents {
   endPods(nowMillis: number): boolean;
   /** True if these ends have released jobs: from a quota, or from their dependencies. */
   readonly hasReleased: boolean;
-  /** Takes the released jobs, and those whose think time has ended. */
+  /** Submits the jobs that a quota has released; the others arrive after `takeEvents`. */
   release(nowMillis: number): void;
-  /** The next pod of the workload arrives after `takeEvents`. @returns its index; -1 if none is due */
+  /**
+   * The next pod of the workload arrives after `takeEvents`, unless it still waits for another.
+   * @returns its index; -1 if none is due
+   */
   markArrival(nowMillis: number): number;
   /** Lets the policy decide. The run does that after each `takeEvents`. */
-  schedule(nowMillis: number): void;
+  decideNow(nowMillis: number): void;
 }
 
 /** A pod that is pending although it fits. Both texts are "" if there is none. */

@@ -55,7 +55,7 @@ export abstract class PlacementDispatcher implements Dispatcher {
   takeEvents(due: DueEvents, nowMillis: number): void {
     due.changeNode(nowMillis);
     const hasEnded = due.endPods(nowMillis);
-    if (due.hasReleased) due.schedule(nowMillis);
+    if (due.hasReleased) due.decideNow(nowMillis);
     due.release(nowMillis);
     // The pods that already wait get the free room before a new one.
     if (!hasEnded) due.markArrival(nowMillis);

@@ -20,7 +20,7 @@ export interface PodLives {
   arrive(at: number): void;
   evict(at: number): void;
   /** A victim with `graceMillis` begins to terminate. */
-  terminate(at: number, nowMillis: number): void;
+  beginGrace(at: number, nowMillis: number): void;
   end(at: number, nowMillis: number): void;
   result(policy: string, times: TimesResult): RecordedResult;
 }
@@ -32,7 +32,7 @@ export function livesOfTrace({ pods }: Workload, times: PodTimes): PodLives {
     hasFixedEnd: () => false,
     arrive() {},
     evict() {},
-    terminate(at) {
+    beginGrace(at) {
       throw new Error(`pod ${pods[at].name} has a grace period, but is not of a recording`);
     },
     end: (at, nowMillis) => times.end(at, nowMillis),

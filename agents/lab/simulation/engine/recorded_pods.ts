@@ -59,7 +59,7 @@ export class RecordedPods implements PodLives {
     this.#preempted.add(at);
   }
 
-  terminate(at: number, nowMillis: number): void {
+  beginGrace(at: number, nowMillis: number): void {
     const endMillis = nowMillis + this.#run.workload.pods[at].graceMillis!;
     this.#preempted.add(at);
     this.#terminating.add(at);
