@@ -28,7 +28,7 @@ import type { Work } from "./server/leading.ts";
 import { writeAtStart } from "../client/write_at_start.ts";
 
 /** Common dependencies of the components. */
-export interface ControlPlane {
+export interface ComponentDeps {
   readonly config: Pick<ServingConfig, "settings"> & {
     /** True if the state of objects is exported as metrics. */
     readonly stateMetrics: boolean;
@@ -49,7 +49,7 @@ export interface ControlPlane {
 }
 
 /** A running component. */
-export interface Started extends Work {
+export interface RunningComponent extends Work {
   /** Text for the user. */
   readonly detail: string;
   /** Its lines of /metrics. */
@@ -64,10 +64,10 @@ export interface Component {
   /** Name in `kubectl get componentstatuses`; absent if upstream does not list the component. */
   readonly healthName?: string;
   /** True if a cluster runs it. Default: always. */
-  readonly isWanted?: (config: ControlPlane["config"]) => boolean;
+  readonly isWanted?: (config: ComponentDeps["config"]) => boolean;
   /** True if it restarts when the cluster's CA is replaced. */
   readonly usesAuthority?: boolean;
-  readonly start: (plane: ControlPlane) => Promise<Started>;
+  readonly start: (plane: ComponentDeps) => Promise<RunningComponent>;
 }
 
 export const COMPONENTS: readonly Component[] = [
@@ -89,8 +89,8 @@ export const COMPONENTS: readonly Component[] = [
 ];
 
 async function startControllers(
-  { api, clientAs, clientOf, config, isCallingWebhook, log, url }: ControlPlane,
-): Promise<Started> {
+  { api, clientAs, clientOf, config, isCallingWebhook, log, url }: ComponentDeps,
+): Promise<RunningComponent> {
   const caPem = api.pki.ca.certificate;
   const { controllers } = config;
   const client = clientOf("kube-controller-manager");
@@ -151,8 +151,8 @@ function describeControllers(controllers: readonly string[]): string {
 }
 
 async function startScheduler(
-  { clientOf, log, scheduler: { config, document, extenders, policy } }: ControlPlane,
-): Promise<Started> {
+  { clientOf, log, scheduler: { config, document, extenders, policy } }: ComponentDeps,
+): Promise<RunningComponent> {
   const running = await runKubeScheduler({
     client: clientOf("kube-scheduler"),
     clock: systemClock,

@@ -9,7 +9,12 @@ import { markRunning } from "../machine/turns/watchdog.ts";
 import { countRequests } from "../runtime/serving/client_metrics.ts";
 import type { ServingDeps, StartedServer } from "./api_server.ts";
 import type { Starting } from "./cluster.ts";
-import { type Component, COMPONENTS, type ControlPlane, type Started } from "./components.ts";
+import {
+  type Component,
+  type ComponentDeps,
+  COMPONENTS,
+  type RunningComponent,
+} from "./components.ts";
 import { type Datastore, openDatastore } from "./datastore/datastore.ts";
 import { noteDatastore } from "./datastore/datastore_access.ts";
 import { refuseOtherDatastore } from "./datastore/store_presence.ts";
@@ -37,7 +42,7 @@ export interface RunningPlane extends NodesContext, Pick<StartedServer, "onAutho
 export interface Leadership {
   /** @param lease `name` is also that of the component's Lease */
   run(
-    lease: Pick<ControlPlane, "log"> & { readonly client: Client; readonly name: string },
+    lease: Pick<ComponentDeps, "log"> & { readonly client: Client; readonly name: string },
     start: () => Promise<Work>,
   ): Promise<Work>;
   /** @param detail the component's own text; null if it has not started */
@@ -125,7 +130,7 @@ async function startComponent(
   const { healthName, name, user } = component;
   const { config, logs, parts, scheduler } = starting;
   const log = logs.of(user, starting.log);
-  let running: Started | undefined;
+  let running: RunningComponent | undefined;
   plane.addMetrics(() => plane.componentMetrics.linesOf(user));
   const start = async () => {
     running = await component.start({
@@ -156,14 +161,14 @@ export async function removeEarlierEndpoints({ api, datastore }: RunningPlane): 
   if (isOwn) await api.removeEarlierEndpoints();
 }
 
-function wantedComponents(config: ControlPlane["config"]): typeof COMPONENTS {
+function wantedComponents(config: ComponentDeps["config"]): typeof COMPONENTS {
   return COMPONENTS.filter(({ isWanted = () => true }) => isWanted(config));
 }
 
 /** Components of this process are trusted because the machine's administrator started them. */
 function clientsOf(
   { api, url }: StartedServer,
-): Pick<ControlPlane, "clientAs" | "clientOf" | "isCallingWebhook"> {
+): Pick<ComponentDeps, "clientAs" | "clientOf" | "isCallingWebhook"> {
   const { host } = new URL(url);
   const clientAs = (user: UserInfo): Client =>
     countRequests(createInProcessClient({ port: api.port, user }), host);

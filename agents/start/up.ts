@@ -66,7 +66,7 @@ export async function bringUp(
       ...config.nodes,
       nodeName,
     });
-    // `server/server.ts` has the same steps from here on.
+    // As in `server/server.ts`, but with programs, and with a node for the control plane's pods.
     await removeEarlierEndpoints(plane);
     await startPrograms(starting, plane, localPrograms);
     if (hasContainers) await keepNodeName(dataDir, name);

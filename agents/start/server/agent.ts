@@ -122,6 +122,10 @@ interface Joined {
   readonly standby: Standby | null;
 }
 
+/**
+ * The parts, in order: the client, the hold on the node's name, the list of servers, the kubelet with
+ * its port and network (`startKubelet`), and the operations.
+ */
 async function startAgent(
   config: AgentConfig,
   joined: Joined,

@@ -87,7 +87,7 @@ async function startServer(
     await startComponents(starting, plane, whileLeading(name, datastore));
     const commands = await writeAccess(starting, plane);
     await starting.progress.step("nodes", () => Promise.resolve({ value: null, detail: "none" }));
-    // `up.ts` has the same steps from here on.
+    // As in `up.ts`, but without programs, and the node of this machine is a separate agent.
     await removeEarlierEndpoints(plane);
     await removePrograms(starting, plane);
     await keepNodeName(dataDir, name);
