@@ -28,8 +28,8 @@ export interface Stopwatch {
   ): void;
 }
 
-/** Most rows that are measured; in a larger table they represent the rest. */
-const MAX_ROWS = 512;
+/** The rows that are measured, and their limit if none of these fits. They represent the rest. */
+const [SAMPLE_ROWS, MAX_ROWS] = [512, 8192];
 
 /**
  * Runs the next pod in the queue through its plugins. One with claims to devices is left alone: a
@@ -44,12 +44,11 @@ export function measureNext({ queue, table }: Scheduler, stopwatch: Stopwatch): 
   const { spec } = pod.template;
   if (spec.devices.claims.length > 0) return false;
   table.trimLabels();
-  const rows = Math.min(table.rows, MAX_ROWS);
+  const mostRows = Math.min(table.rows, MAX_ROWS);
   const scratch = new Scratch();
-  scratch.fit(rows);
+  scratch.fit(mostRows);
   const { verdicts } = scratch;
   const cycle = { table, pod, spec, verdicts };
-  const share = table.rows / rows;
   const times = new PointTimes(stopwatch);
 
   // It waits for its turn, so every gate lets it pass.
@@ -61,9 +60,15 @@ export function measureNext({ queue, table }: Scheduler, stopwatch: Stopwatch): 
   const isRejected = filtering.rejection !== "";
   times.end("PreFilter", isRejected ? "Unschedulable" : "Success");
   if (isRejected) return true;
-  filterRows(table, filtering, verdicts, { from: 0, to: rows });
-  gatherFeasible(scratch, rows);
-  const isFeasible = scratch.feasibleCount > 0;
+  const fitsIn = (from: number, to: number): boolean => {
+    filterRows(table, filtering, verdicts, { from, to });
+    gatherFeasible(scratch, to);
+    return scratch.feasibleCount > 0;
+  };
+  const sampleRows = Math.min(mostRows, SAMPLE_ROWS);
+  const rows = fitsIn(0, sampleRows) ? sampleRows : mostRows;
+  const isFeasible = rows > sampleRows ? fitsIn(sampleRows, rows) : scratch.feasibleCount > 0;
+  const share = table.rows / rows;
   times.end("Filter", isFeasible ? "Success" : "Unschedulable", share);
   if (!isFeasible) return true;
 

@@ -61,6 +61,19 @@ Deno.test("counts a plugin's runs per node, and skips plugins that don't apply",
   assert.equal(scheduler.plan(0, 9)[0].kind, "bind");
 });
 
+Deno.test("a pod that fits only late rows of a large table is filtered and scored", () => {
+  const scheduler = new Scheduler();
+  for (let i = 0; i < 1000; i++) {
+    const node = { ...EMPTY_NODE, name: `n${i}`, allocatable: cpu(1000), allowedPods: 9 };
+    scheduler.setNode({ ...node, labels: { zone: i < 900 ? "a" : "b" } }, 0);
+  }
+  add(scheduler, "u", { ...EMPTY_SPEC, requests: cpu(500), nodeSelector: { zone: "b" } });
+  const stopwatch = scribe();
+  measureNext(scheduler, stopwatch);
+  assert(stopwatch.lines.some((line) => line.startsWith("Filter Success")));
+  assert(stopwatch.lines.includes("Score NodeResourcesFit Success 100x0.01"));
+});
+
 Deno.test("measuring changes no decision", () => {
   for (let seed = 1; seed <= 40; seed++) {
     const [plain, measured] = [false, true].map((measures) => {
