@@ -2,13 +2,15 @@
  * Stops an upgrade from 1.4.0 after which running pods could no longer resolve names: that release
  * applied no egress policy to the DNS server of a pod's own node.
  */
-import { dnsServerOf, planDns } from "../../addons/network_policy/plan_nodes.ts";
+import { hasProxyAddress } from "../../addons/network/node_facts.ts";
+import { planDns } from "../../addons/network_policy/plan_nodes.ts";
 import {
   type AllowRule,
   DNS_SERVERS,
   planPolicies,
   type PolicyInput,
 } from "../../addons/network_policy/plan_policies.ts";
+import { POD_DNS_ADDRESS } from "../../api/dns_server.ts";
 import { namespaces, nodes, pods } from "../../api/resources.ts";
 import { networkPolicies } from "../../api/rows/networking.ts";
 import type { Namespace, NetworkPolicy, Node, Pod } from "../../api/types.ts";
@@ -22,7 +24,8 @@ export async function checkEgressToDns(client: Client): Promise<void> {
   const { items: allNodes } = await client.list<Node>(nodes);
   const { items: allNamespaces } = await client.list<Namespace>(namespaces);
   const closing = new Set<string>();
-  for (const { metadata: { name = "" } } of allNodes.filter(dnsServerOf)) {
+  // These are the nodes of Balsa's pod network; another plugin enforces policies itself.
+  for (const { metadata: { name = "" } } of allNodes.filter(hasProxyAddress)) {
     const { items } = await client.list<Pod>(pods, { fieldSelector: `spec.nodeName=${name}` });
     const found = findClosingPolicies({
       ...{ policies, namespaces: allNamespaces, pods: items.filter(usesClusterDns) },
@@ -37,7 +40,8 @@ export async function checkEgressToDns(client: Client): Promise<void> {
   );
 }
 
-function usesClusterDns({ spec: { dnsPolicy } }: Pod): boolean {
+function usesClusterDns({ spec: { dnsConfig, dnsPolicy } }: Pod): boolean {
+  if (dnsConfig?.nameservers?.includes(POD_DNS_ADDRESS)) return true;
   return dnsPolicy !== "Default" && dnsPolicy !== "None";
 }
 
@@ -51,5 +55,7 @@ function findClosingPolicies(input: PolicyInput): readonly string[] {
 }
 
 function allowsDns({ ports }: AllowRule): boolean {
-  return ports.some((port) => port.kind === "named" && port.set === DNS_SERVERS);
+  return ports.some((one) =>
+    one.kind === "named" && one.set === DNS_SERVERS && one.protocol === "udp"
+  );
 }

@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { MemoryApi } from "../../../tests/fakes/memory_api.ts";
-import { DNS_SERVER_ANNOTATION } from "../../api/dns_server.ts";
+import { PROXY_ANNOTATION, PROXY_KIND } from "../../addons/network/node_facts.ts";
+import { POD_DNS_ADDRESS } from "../../api/dns_server.ts";
 import { namespaces, nodes, pods } from "../../api/resources.ts";
 import { networkPolicies } from "../../api/rows/networking.ts";
 import { ManualClock } from "../../machine/manual_clock.ts";
@@ -22,14 +23,14 @@ const COREDNS = {
  */
 async function refused(
   egress: Record<string, object[]>,
-  { app = "web", hasDns = true, phase = "Running", spec = {} } = {},
+  { app = "web", hasOwnNetwork = true, phase = "Running", spec = {} } = {},
 ): Promise<string | null> {
   const client = new MemoryApi(new ManualClock()).client();
   for (const name of ["shop", "kube-system"]) {
     const labels = { "kubernetes.io/metadata.name": name };
     await client.create(namespaces, { metadata: { name, labels } });
   }
-  const annotations = { [DNS_SERVER_ANNOTATION]: hasDns ? "10.42.0.1" : "" };
+  const annotations = { [PROXY_ANNOTATION]: hasOwnNetwork ? PROXY_KIND : "" };
   await client.create(nodes, {
     metadata: { name: "n1", annotations },
     spec: { podCIDR: "10.42.0.0/24", podCIDRs: ["10.42.0.0/24"] },
@@ -58,6 +59,9 @@ Deno.test("an upgrade stops at the policies of a pod that may connect, but not t
     await refused({ db: [{ ...DATABASE, ports: UDP_53 }], https: [{ ports: [{ port: 443 }] }] }),
     "shop/db shop/https",
   );
+  assert.equal(await refused({ tcp: [{ ports: [{ port: 53 }] }] }), "shop/tcp");
+  const spec = { dnsPolicy: "None", dnsConfig: { nameservers: [POD_DNS_ADDRESS] } };
+  assert.equal(await refused({ db: [DATABASE] }, { spec }), "shop/db");
 });
 
 Deno.test("an upgrade continues if any policy of the pod allows DNS", async () => {
@@ -70,7 +74,7 @@ Deno.test("an upgrade continues if no pod loses the names that it can use", asyn
   const cases = [
     { app: "other" },
     { phase: "Succeeded" },
-    { hasDns: false },
+    { hasOwnNetwork: false },
     { spec: { dnsPolicy: "Default" } },
     { spec: { hostNetwork: true } },
   ];
