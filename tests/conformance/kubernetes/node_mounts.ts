@@ -1,13 +1,14 @@
 /**
  * A mount namespace for one of several nodes on this machine. Drivers find their kubelet at fixed
- * paths, so each node needs its own directories there.
+ * paths, so each node needs its own directories there. In a shared `/var/lib/cni`, nodes would
+ * endlessly hold and release each other's addresses.
  */
 import assert from "node:assert/strict";
 import { endProcess } from "../../system/runtime/directory.ts";
 
 /** `$0` gets the files. The last command keeps the namespace. */
 const SCRIPT = `set -e
-for path in /var/lib/kubelet /var/log/pods /var/log/containers /run/cdi; do
+for path in /var/lib/kubelet /var/lib/cni /var/log/pods /var/log/containers /run/cdi; do
   mkdir -p "$0$path" "$path"
   mount --bind "$0$path" "$path"
 done
