@@ -42,6 +42,7 @@ export GIT_CONFIG_GLOBAL=$PWD/git KUBECACHEDIR=$PWD KUBECONFIG=/var/lib/balsa/ku
 REPOSITORY=file://${REPOSITORY}`;
 const QUIET_SECONDS = scaled(300);
 const PSQL = "kubectl -n apps exec db-0 -- psql -qAtc";
+const WIKI_RECORD = /^ConfigMap kube-system\/manifest-wiki-yaml-/;
 const APPLICATION = "-n argocd application/site";
 
 /** Runs a script on the machine, which must succeed. @returns its output */
@@ -101,7 +102,14 @@ async function readVersions(sh: Shell): Promise<readonly string[]> {
 async function runSteps(t: Deno.TestContext, sh: Shell, address: string): Promise<void> {
   await requiredStep(t, "the guide moves the wiki to a repository with the shop", async () => {
     const [moving] = Deno.readTextFileSync(GUIDE).split("\n## Install Velero");
-    for (const step of stepsOf(moving)) assertOutput(step, await sh(step.commands));
+    const findRecord = async () => (await readVersions(sh)).find((line) => WIKI_RECORD.test(line));
+    let record: string | undefined;
+    for (const step of stepsOf(moving)) {
+      record = await findRecord();
+      assertOutput(step, await sh(step.commands));
+    }
+    // The last step deletes the file, which the deployer records at its next poll.
+    await untilPasses(async () => assert.notEqual(await findRecord(), record), 1_000);
   });
   await requiredStep(t, "the shop is served, and has the autoscaler's replicas", async () => {
     const ready = `--for=jsonpath={.status.readyReplicas}=${MIN_REPLICAS}`;
