@@ -200,8 +200,10 @@ async function runBench(
   { file }: { readonly file: string },
   flags: readonly string[],
 ): Promise<number> {
+  // Otherwise the dependencies of packages would have their newest versions.
+  const locked = [`--lock=${import.meta.dirname}/../deno.lock`, "--frozen"];
   const { code } = await new Deno.Command(Deno.execPath(), {
-    args: ["run", "-A", "--quiet", `${import.meta.dirname}/${file}`, ...flags],
+    args: ["run", "-A", "--quiet", ...locked, `${import.meta.dirname}/${file}`, ...flags],
     stdin: "null",
   }).spawn().status;
   return code;
