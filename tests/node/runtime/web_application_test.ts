@@ -169,6 +169,8 @@ systemTest(
       const shop = new Shop(machines);
       await shop.start();
       await t.step("helm install", async () => {
+        // Other machines reach the addresses of Services only with this.
+        await shop.kubectl("annotate nodes --all balsa.dev/trusted-sources=192.0.2.2");
         await shop.helm(`install shop ${chart}`);
         await shop.order("one");
         await shop.serves("first", "one");
