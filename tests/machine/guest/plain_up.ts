@@ -40,5 +40,6 @@ systemd-run --unit plain-up --same-dir --setenv DENO_DIR $balsa up`,
   assert.equal((await run(requireTool("curl"), args)).stdout, "000");
   await guest.shell("nft flush ruleset");
   assert.equal((await run(requireTool("curl"), args)).stdout, "000");
-  await guest.shell(`${PREPARE}\nsystemctl stop plain-up\n$balsa cleanup`);
+  // The teardown has kept a configuration file that the user wrote for the agent.
+  await guest.shell(`${PREPARE}\nsystemctl stop plain-up\n$balsa cleanup --data-dir .balsa`);
 }
