@@ -26,13 +26,15 @@ export async function deleteCollection(
     );
   }
   const found = await listObjects(deps, target, list);
-  const items = found.items.filter(({ object }) => isDeletable(target, object.metadata.name ?? ""));
+  const items = found.items.filter(({ outline }) =>
+    isDeletable(target, outline.metadata.name ?? "")
+  );
   for (let at = 0; at < items.length;) {
     const running: Promise<void>[] = [];
     let bytes = 0;
     do {
-      const { object, size } = items[at++];
-      const { namespace = "", name = "" } = object.metadata;
+      const { outline, size } = items[at++];
+      const { namespace = "", name = "" } = outline.metadata;
       running.push(deleteOne(deps, { ...target, namespace, name }, options));
       bytes += size;
     } while (
