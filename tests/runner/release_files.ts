@@ -28,6 +28,8 @@ export async function buildRelease(directory: string): Promise<void> {
 /** @returns variables with which tests install these files, and start the archive's bundle */
 export async function unpackForTests(directory: string): Promise<TestBundle> {
   const root = Deno.realPathSync(Deno.makeTempDirSync({ prefix: "balsa-bundle-" }));
+  // Services that run as other users start from it.
+  Deno.chmodSync(root, 0o755);
   await run(["tar", "--strip-components=1", "-xf", archiveIn(resolve(directory))], root);
   return {
     env: { [RELEASE_VARIABLE]: resolve(directory), [BUNDLE_VARIABLE]: root },

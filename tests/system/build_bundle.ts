@@ -15,6 +15,8 @@ export interface TestBundle extends Disposable {
 /** Deno downloads its bundler at the first use, so call this outside of a network namespace. */
 export async function buildBundle(): Promise<TestBundle> {
   const root = Deno.realPathSync(Deno.makeTempDirSync({ prefix: "balsa-bundle-" }));
+  // Services that run as other users start from it.
+  Deno.chmodSync(root, 0o755);
   const remove = () => Deno.removeSync(root, { recursive: true });
   try {
     for (const name of LINKED) Deno.symlinkSync(join(projectRoot(), name), join(root, name));
