@@ -5,6 +5,7 @@
 import assert from "node:assert/strict";
 import { join } from "node:path";
 import { balsaInside, type BalsaProcess, startBalsa } from "../../system/cluster.ts";
+import { unmountBelow } from "../../system/runtime/directory.ts";
 import { RUNTIME_NEEDS, startRuntime, TEST_IMAGE } from "../../system/runtime/start.ts";
 import { systemTest } from "../../system/tools.ts";
 import { inside, kubectlOn, upFlags, withMachines } from "../../system/two_machines.ts";
@@ -15,6 +16,8 @@ const NEEDS = [...["root", "kubectl-1.36"] as const, ...RUNTIME_NEEDS];
 
 systemTest("an agent applies a new CA and a new token", NEEDS, async (t) => {
   await withMachines(async ({ dataDir, runtime, running }) => {
+    // The replaced agent exits while its pod's token is mounted.
+    running.push({ stop: () => unmountBelow(dataDir).then(() => 0) });
     const serverData = join(dataDir, "server");
     const server = await startBalsa(["server", "--data-dir", serverData], inside("client"));
     running.push(server);
