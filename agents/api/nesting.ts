@@ -54,7 +54,11 @@ function depthOfText(json: string): number {
  * so that its finalizers can be removed.
  */
 export function becomesTooDeep(value: Json, before: Json): boolean {
-  if (!isDeeperThan(value, MAX_NESTING)) return false;
+  if (typeof value !== "object" || value === null) return false;
+  // A write of the status shares the other parts with the stored object.
+  const isDeep = (name: string) =>
+    value[name] !== before?.[name] && isDeeperThan(value[name], MAX_NESTING - 1);
+  if (!Object.keys(value).some(isDeep)) return false;
   return !isDeeperThan(before, MAX_NESTING) || isDeeperThan(value, MAX_STORED_NESTING);
 }
 

@@ -14,6 +14,8 @@ interface SizeLimit {
   readonly most: number;
   /** Reads an object that is not validated yet. */
   readonly count: (object: KubeObject) => number;
+  /** The top-level field that `count` reads, if it reads only one. */
+  readonly field?: string;
 }
 
 const sizeOf = (list: Spec): number => list?.length ?? 0;
@@ -31,7 +33,8 @@ function reader(path: string): (object: KubeObject) => Spec {
 
 function limit(path: string, most: number, unit = "items", count = sizeOf): SizeLimit {
   const read = reader(path);
-  return { path, unit, most, count: (object) => count(read(object) ?? undefined) };
+  const [field] = path.split(".");
+  return { path, unit, most, field, count: (object) => count(read(object) ?? undefined) };
 }
 
 function entries(path: string, most: number): SizeLimit {
@@ -249,7 +252,8 @@ function firstError(
   object: KubeObject,
   old: KubeObject | null,
 ): FieldError | null {
-  for (const { path, unit, most, count } of limits) {
+  for (const { path, unit, most, count, field } of limits) {
+    if (old !== null && field !== undefined && object[field] === old[field]) continue;
     const value = count(object);
     if (value <= most || (old !== null && value <= count(old))) continue;
     return { type: "tooMany", path, value, detail: `must have at most ${most} ${unit}` };

@@ -26,11 +26,13 @@ export function selectorCell(object: KubeObject): string {
  * Validates the selector and template of a controller. Upstream does not validate the template if
  * the selector is malformed, except for a DaemonSet.
  * @param word the controller's kind in its messages
+ * @param old of an update; a template that it shares is not validated again
  */
 export function validateSelectorAndTemplate(
   problems: Problems,
   spec: { readonly selector?: LabelSelector; readonly template?: PodTemplateSpec },
   word: "deployment" | "statefulset" | "daemonset",
+  old?: KubeObject,
 ): void {
   const { selector, template = {} } = spec;
   const isDaemonSet = word === "daemonset";
@@ -54,7 +56,7 @@ export function validateSelectorAndTemplate(
       "`selector` does not match template `labels`",
     );
   }
-  validatePodTemplate(problems, "spec.template", template);
+  if (template !== old?.spec?.template) validatePodTemplate(problems, "spec.template", template);
   const { restartPolicy, activeDeadlineSeconds } = template.spec ?? {};
   if (restartPolicy !== "Always") {
     problems.notSupported("spec.template.spec.restartPolicy", restartPolicy, ["Always"]);
@@ -67,13 +69,13 @@ export function validateSelectorAndTemplate(
   }
 }
 
-function validate(draft: KubeObject): FieldError[] {
+function validate(draft: KubeObject, old?: KubeObject): FieldError[] {
   const problems = new Problems();
   const { spec } = draft as ReplicaSet;
   problems.nonNegative("spec.replicas", spec.replicas);
   problems.nonNegative("spec.minReadySeconds", spec.minReadySeconds);
   // Upstream's message says "deployment" for both kinds.
-  validateSelectorAndTemplate(problems, spec, "deployment");
+  validateSelectorAndTemplate(problems, spec, "deployment", old);
   return problems.errors;
 }
 
