@@ -12,7 +12,11 @@ import { ApiError, internalError } from "../api/status.ts";
 import { type Client, REMOTE } from "./client.ts";
 import { listPages } from "./list_pages.ts";
 import { reportPods } from "./report_pods.ts";
-import { CollectionDecoder, PROTOBUF_OR_JSON } from "./transport/collection_decoder.ts";
+import {
+  CollectionDecoder,
+  isManagedFields,
+  PROTOBUF_OR_JSON,
+} from "./transport/collection_decoder.ts";
 import { EventLines } from "./transport/response.ts";
 import { openTransport } from "./transport/https.ts";
 import type { Transport, TransportOptions } from "./transport/transport.ts";
@@ -22,7 +26,7 @@ export type HttpsClientOptions = TransportOptions & {
   readonly bindConcurrency?: number;
   /**
    * Lists and watches of built-in kinds use protobuf if the server has it. Their objects then share
-   * equal values, which are frozen. Default false.
+   * equal values, which are frozen, and pods lack `managedFields`. Default false.
    */
   readonly protobuf?: boolean;
   /** Fields that `protobuf` skips, such as `env` of `Container`. Don't update these objects. */
@@ -215,7 +219,8 @@ class HttpsClient implements Client {
     if (
       !protobuf || trimmers?.has(resource) || !isStandardKind(apiVersionOf(resource), resource.kind)
     ) return undefined;
-    const decoder = this.#decoders.get(resource) ?? new CollectionDecoder(unread?.get(resource));
+    const isUnread = unread?.get(resource) ?? (resource === pods ? isManagedFields : undefined);
+    const decoder = this.#decoders.get(resource) ?? new CollectionDecoder(isUnread);
     this.#decoders.set(resource, decoder);
     return decoder;
   }

@@ -3,7 +3,13 @@ import assert from "node:assert/strict";
 import { createApiServer, DEFAULT_CONFIG, randomFrom } from "../../agents/apiserver/mod.ts";
 import type { KubeletPort } from "../../agents/apiserver/interfaces.ts";
 import type { KubeObject } from "../../agents/api/meta.ts";
-import { configMaps, podTemplates, resources } from "../../agents/api/resources.ts";
+import {
+  configMaps,
+  pods,
+  podTemplates,
+  resources,
+  serviceAccounts,
+} from "../../agents/api/resources.ts";
 import { ApiError } from "../../agents/api/status.ts";
 import type { Client } from "../../agents/client/client.ts";
 import { systemClock } from "../../agents/machine/clock.ts";
@@ -165,6 +171,34 @@ Deno.test({
         await remove();
         await assert.rejects(remove(), hasReason("NotFound"));
       }
+    }),
+});
+
+Deno.test({
+  name: "clients: pods in protobuf lack managedFields, and an update of one keeps them",
+  sanitizeOps: false,
+  sanitizeResources: false,
+  fn: () =>
+    withServer(async ({ direct, json, protobuf }) => {
+      const place = { namespace: "default", name: "p" };
+      await direct.create(serviceAccounts, { metadata: { ...place, name: "default" } });
+      const watches = await Promise.all([json, protobuf].map((client) => client.watch(pods)));
+      const spec = { containers: [{ name: "c", image: "i" }] };
+      const made = await direct.create(pods, { metadata: place, spec }, { fieldManager: "maker" });
+      const { managedFields, ...metadata } = made.metadata;
+      const [[whole], [short]] = await Promise.all(
+        watches.map(async (watch) => (await watch[Symbol.asyncIterator]().next()).value),
+      );
+      for (const watch of watches) watch.close();
+      assert.equal(whole.object.metadata.managedFields[0].manager, "maker");
+      const { items: [listed] } = await protobuf.list(pods);
+      assert.deepEqual(short.object, listed);
+      assert.deepEqual(listed, JSON.parse(JSON.stringify({ ...made, metadata })));
+      const labelled = { ...listed, metadata: { ...metadata, labels: { a: "b" } } };
+      const updated = await protobuf.update(pods, labelled, { fieldManager: "updater" });
+      const [kept, added] = updated.metadata.managedFields!;
+      assert.deepEqual([kept], JSON.parse(JSON.stringify(managedFields)));
+      assert.equal(added.manager, "updater");
     }),
 });
 

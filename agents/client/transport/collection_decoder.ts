@@ -25,20 +25,29 @@ import { EventLines } from "./response.ts";
 import type { EventReader } from "./transport.ts";
 
 export const PROTOBUF_OR_JSON = "application/vnd.kubernetes.protobuf, application/json";
+/** The server then need not send the managedFields. */
+const UNMANAGED = PROTOBUF_OR_JSON.replace(",", ";drop=metadata.managedFields,");
 const LIST_META = "io.k8s.apimachinery.pkg.apis.meta.v1.ListMeta";
 /** A frame starts with its length. */
 const HEAD_BYTES = 4;
 const WHOLE = { ...PLAIN, sharing: sharingAll(), textOf: latin1Of, reportsUnknown: true };
 
+/** The only field that a client can skip and still update the object: the server then keeps it. */
+export function isManagedFields(type: string, field: string): boolean {
+  return type === "ObjectMeta" && field === "managedFields";
+}
+
 export class CollectionDecoder {
   /** The `Accept` header of the next request; undefined = JSON. */
-  accept: string | undefined = PROTOBUF_OR_JSON;
+  accept: string | undefined;
   readonly #options: DecodeOptions;
 
-  /** @param isUnread selects the fields to skip; unknown ones are then skipped too */
+  /** @param isUnread selects fields to skip; unless it is `isManagedFields`, unknown ones too */
   constructor(isUnread?: (type: string, field: string) => boolean) {
     const sharing = isUnread && sharingAll(({ owner, name }) => isUnread(owner.name, name));
-    this.#options = sharing ? { ...WHOLE, sharing, reportsUnknown: false } : WHOLE;
+    const reportsUnknown = isUnread === isManagedFields;
+    this.#options = sharing ? { ...WHOLE, sharing, reportsUnknown } : WHOLE;
+    this.accept = isUnread?.("ObjectMeta", "managedFields") ? UNMANAGED : PROTOBUF_OR_JSON;
   }
 
   /** @returns null if the list has to be requested again */

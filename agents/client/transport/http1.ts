@@ -12,7 +12,7 @@ import type { KubeObject } from "../../api/meta.ts";
 import { ApiError } from "../../api/status.ts";
 import { systemClock } from "../../machine/clock.ts";
 import { WatchPipe } from "../watch_pipe.ts";
-import { BodyText, encodeBody, EventLines, unreachable } from "./response.ts";
+import { BodyText, encodeBody, EventLines, isSuccess, unreachable } from "./response.ts";
 import type { Credentials } from "./credentials.ts";
 import { dialPlain, dialTls } from "./dial.ts";
 import { hostOf, portOf } from "./proxy.ts";
@@ -57,6 +57,7 @@ export class Http1Transport implements Transport {
     const outgoing = this.#open({ ...request, body }, shown, this.#requests, (response) => {
       readBody(response).then((text) => {
         const code = response.statusCode ?? 0;
+        if (request.isResultUnread && isSuccess(code)) return outcome.resolve(null as T);
         const value = request.isPatient
           ? text.parse(code, (name) => response.headers[name]?.toString())
           : text.parse(code);
@@ -113,6 +114,7 @@ export class Http1Transport implements Transport {
     const headers: Record<string, string | number | string[]> = {
       "user-agent": this.#options.userAgent ?? DEFAULT_USER_AGENT,
       ...(authorization === undefined ? {} : { authorization }),
+      ...(request.isResultUnread ? { prefer: "return=minimal" } : {}),
       ...(request.acceptsGzip ? { "accept-encoding": "gzip" } : {}),
       ...(body === undefined ? {} : {
         "content-type": request.mediaType ?? "application/json",

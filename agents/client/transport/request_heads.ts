@@ -7,6 +7,8 @@ import { OutputBuffer } from "../../../store/base/http2/frames.ts";
 import { appendStateless, encodeStateless } from "../../../store/base/http2/hpack.ts";
 import { DEFAULT_USER_AGENT, type TransportRequest } from "./transport.ts";
 
+const MINIMAL = encodeStateless(["prefer", "return=minimal"]);
+
 export class RequestHeads {
   readonly #prefix: string;
   readonly #pseudo: readonly string[];
@@ -36,9 +38,10 @@ export class RequestHeads {
   }
 
   encode(
-    { method, path, body, mediaType = "application/json", accept, acceptsGzip }: TransportRequest,
+    request: TransportRequest,
     authorization: string | undefined,
   ): Uint8Array {
+    const { method, path, body, mediaType = "application/json", accept, acceptsGzip } = request;
     if (authorization !== this.#authorization) {
       this.#shared = this.#encodeShared(authorization);
       this.#authorization = authorization;
@@ -50,6 +53,7 @@ export class RequestHeads {
     out.append(this.#shared);
     if (!this.#hasAccept) out.append(known(this.#accepts, "accept", accept ?? "application/json"));
     if (acceptsGzip) appendStateless(out, "accept-encoding", "gzip");
+    if (request.isResultUnread) out.append(MINIMAL);
     if (body !== undefined) out.append(known(this.#types, "content-type", mediaType));
     return out.copy();
   }

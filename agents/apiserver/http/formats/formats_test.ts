@@ -214,6 +214,20 @@ Deno.test("a Table and the metadata in its rows have the requested version", () 
     }
   }));
 
+Deno.test("a write that prefers a minimal response gets its code and warnings, or its error", () =>
+  withApi(async (api) => {
+    const path = "/api/v1/namespaces/default/configmaps";
+    const minimal = { headers: { prefer: "return=minimal" } };
+    const create = () => api.ask("POST", path, { metadata: { name: "one" }, other: 1 }, minimal);
+    const { response: { body, headers }, status } = await create();
+    assert.equal(status, 201);
+    assert(body.kind === "bytes" && body.bytes.length === 0);
+    assert.match(headers.join(), /unknown field/);
+    assert.equal((await create()).json.reason, "AlreadyExists");
+    const read = await api.ask("GET", `${path}/one`, undefined, minimal);
+    assert.equal(read.json.metadata.name, "one");
+  }));
+
 Deno.test("the rows of a listed Table omit managedFields on request, and nothing else", () =>
   withApi(async (api) => {
     const path = "/api/v1/namespaces/default/configmaps";

@@ -15,7 +15,7 @@ export interface Representation {
   readonly shape: Shape;
   /** The apiVersion of a Table, if it is not meta.k8s.io/v1. */
   readonly tableVersion?: string;
-  /** True if the rows of a listed Table omit managedFields, which are most of their bytes. */
+  /** True if managedFields can be omitted. Lists as a Table and watches in protobuf omit them. */
   readonly dropsManagers?: boolean;
 }
 
@@ -112,15 +112,13 @@ function choose(
     const format = formatOf(type);
     if (format === null || !formats.includes(format)) continue;
     const as = values.get("as");
-    if (as === undefined) return { format, shape: "object" };
+    // KEP-5958. A server may ignore the parameter.
+    const drop = values.get("drop") === "metadata.managedFields" && { dropsManagers: true };
+    if (as === undefined) return { format, shape: "object", ...drop };
     if (values.get("g") !== "meta.k8s.io") continue;
     const shape = shapes.find((one) => KINDS[one] === as);
     if (shape === undefined || shape === "table" && format === "protobuf") continue;
-    if (values.get("v") === "v1") {
-      // KEP-5958. A server may ignore the parameter.
-      const dropsManagers = values.get("drop") === "metadata.managedFields";
-      return dropsManagers ? { format, shape, dropsManagers } : { format, shape };
-    }
+    if (values.get("v") === "v1") return { format, shape, ...drop };
     if (values.get("v") === "v1beta1" && shape === "table") {
       return { format, shape, tableVersion: "meta.k8s.io/v1beta1" };
     }

@@ -6,7 +6,7 @@ import { joinBytes } from "../../../../store/base/join_bytes.ts";
 import { encodeStored } from "../../cache/stored_bytes.ts";
 import { StoredObject } from "../../cache/stored_object.ts";
 import { listProtobuf, objectFrame, protobufOf, storedProtobuf } from "./protobuf.ts";
-import { envelopeParts } from "./served_protobuf.ts";
+import { envelopeParts, unmanagedParts } from "./served_protobuf.ts";
 
 function written(name: string, bytes: number, isProtobuf = false): StoredObject {
   // Decoding drops the empty field.
@@ -41,6 +41,21 @@ Deno.test("protobuf: only the last 16 MiB of large objects in JSON retain their 
   const [ofSmall, ...buffers] = [small, ...items].map(bufferOf);
   assert(bufferOf(small) === ofSmall && bufferOf(items[19]) === buffers[19]);
   assert(bufferOf(items[0]) !== buffers[0]);
+});
+
+Deno.test("protobuf: a watch event without managedFields equals a full encoding", () => {
+  for (const size of [0, 1, 100, 127, 128, 16_384]) {
+    const entry = { manager: "m".repeat(size), fieldsV1: { "f:data": {} } };
+    for (const managedFields of [undefined, [entry], [entry, entry]]) {
+      const metadata = { name: "n", labels: { a: "b".repeat(size) }, finalizers: ["f"] };
+      const draft = { apiVersion: "v1", kind: "ConfigMap", data: { k: "v" } };
+      const value = encodeStored({ ...draft, metadata: { ...metadata, managedFields } }, true);
+      assert.deepEqual(
+        joinBytes(unmanagedParts(value, 1234, "ADDED")),
+        objectFrame("ADDED", { ...draft, metadata: { ...metadata, resourceVersion: "1234" } }),
+      );
+    }
+  }
 });
 
 Deno.test("protobuf: stored bytes with the revision equal a full encoding, in each form", async () => {

@@ -4,10 +4,12 @@
  * Source: apimachinery runtime/serializer/protobuf; WatchEvent of meta/v1 generated.proto.
  */
 import { putVarint, varintSize } from "../../../../store/base/protobuf.ts";
+import { offsetOf } from "../../../api/schema/protobuf_encode.ts";
 import { findVersionField, type VersionField } from "../../cache/stored_bytes.ts";
 import { formatResourceVersion } from "../../registry.ts";
 
 const RESOURCE_VERSION = 6;
+const MANAGED_FIELDS = 17;
 /** A frame starts with its length. */
 const LENGTH_BYTES = 4;
 
@@ -33,6 +35,26 @@ export function itemBytesOf(envelope: Uint8Array, revision: number): number {
 /** @param type of a watch event whose frame encloses the envelope */
 export function envelopeParts(envelope: Uint8Array, revision: number, type?: string): Uint8Array[] {
   const field = findVersionField(envelope)!;
+  return [headOf(envelope, field, revision, type), envelope.subarray(field.versionEnd)];
+}
+
+/** As `envelopeParts` of a watch event, without the object's managedFields. */
+export function unmanagedParts(envelope: Uint8Array, revision: number, type: string): Uint8Array[] {
+  const field = findVersionField(envelope)!;
+  const { metadataEnd, versionEnd } = field;
+  const from = offsetOf(envelope, versionEnd, metadataEnd, MANAGED_FIELDS);
+  const to = offsetOf(envelope, from, metadataEnd, MANAGED_FIELDS + 1);
+  // In the lengths of the head, they count as a part of the replaced resourceVersion.
+  const head = headOf(envelope, { ...field, versionEnd: versionEnd + to - from }, revision, type);
+  return [head, envelope.subarray(versionEnd, from), envelope.subarray(to)];
+}
+
+function headOf(
+  envelope: Uint8Array,
+  field: VersionField,
+  revision: number,
+  type?: string,
+): Uint8Array {
   const version = formatResourceVersion(revision);
   const start = reserve(field.versionAt);
   if (type !== undefined) {
@@ -41,7 +63,7 @@ export function envelopeParts(envelope: Uint8Array, revision: number, type?: str
   }
   putBytes(envelope, 0, field.identityEnd);
   putMessage(envelope, field, version);
-  return [room.subarray(start, used), envelope.subarray(field.versionEnd)];
+  return room.subarray(start, used);
 }
 
 /** The bytes of a watch event's frame before its envelope. */
