@@ -16,6 +16,8 @@ export interface DocumentForms {
   tree: FieldsV1 | null;
   /** Levels of nested objects, after they were counted. */
   depth: number | null;
+  /** True after its set of fields was read. */
+  wasParsed: boolean;
 }
 
 /** Not enumerable, so that only this file sees it. */
@@ -40,7 +42,7 @@ export function knownDocument(text: string): FieldsV1 | undefined {
 export function sharedDocument(text: string, build: () => FieldsV1): FieldsV1 {
   let document = knownDocument(text);
   if (document === undefined) {
-    const value: DocumentForms = { text, tree: null, depth: null };
+    const value: DocumentForms = { text, tree: null, depth: null, wasParsed: false };
     document = Object.freeze(Object.defineProperty(build(), FORMS, { value }));
     documents.set(text, new WeakRef(document));
     unused.register(document, text);

@@ -79,8 +79,12 @@ export function parseFields(value: unknown): FieldSet | null {
   const forms = formsOf(value);
   if (forms === undefined) return parseNode(value, 0);
   let set = parsed.get(forms.text);
+  if (set !== undefined) return set;
   // Reading the document's own members would keep their tree for as long as the document.
-  if (set === undefined) parsed.set(forms.text, set = parseNode(JSON.parse(forms.text), 0));
+  set = parseNode(JSON.parse(forms.text), 0);
+  // Many are read only once, such as that of a pod's status, which names its address.
+  if (forms.wasParsed) parsed.set(forms.text, set);
+  forms.wasParsed = true;
   return set;
 }
 
