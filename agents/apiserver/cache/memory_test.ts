@@ -166,10 +166,9 @@ Deno.test("watch cache: Events are compressed, also those of other servers", asy
   }
   assert(await watchCache.waitFresh());
   const first = cache.get(keyOf(0))!;
-  const { buffer } = first.value;
-  assert.equal(first.value.buffer, buffer);
+  assert.notEqual(first.packed!.block.plain, null);
   cache.trimHistory();
-  assert.notEqual(first.value.buffer, buffer);
+  assert.equal(first.packed!.block.plain, null);
   assert.deepEqual(values.map((_, at) => cache.get(keyOf(at))!.value), values);
   const again = cache.get(keyOf(0))!;
   assert.notEqual(again, first);
@@ -190,6 +189,7 @@ Deno.test("watch cache: Events are compressed, also those of other servers", asy
 Deno.test("watch cache: only the last Events of a burst stay decoded", async () => {
   const watchCache = await startCache(new MemoryStore());
   const cache = watchCache.cache("/registry/events/");
+  let held: Uint8Array | undefined;
   const written = Array.from({ length: 3_000 }, (_, at) => {
     const draft = {
       kind: "Event",
@@ -200,10 +200,12 @@ Deno.test("watch cache: only the last Events of a burst stay decoded", async () 
     const value = cache.pack(encodeUtf8(JSON.stringify(draft)), 10 + at);
     const stored = new StoredObject(`${cache.prefix}default/${at}`, value, 10 + at, draft);
     cache.put(stored);
+    held ??= stored.value;
     return stored;
   });
   assert.equal(written.filter(({ draft }) => draft !== null).length, 2_048);
   assert.equal(written[0].packed!.block.plain, null);
+  assert.deepEqual(held, written[0].value, "later Events reuse the memory of its block");
   written.forEach(({ key }, at) => assert.equal(cache.get(key)!.object.metadata.name, `${at}`));
   watchCache.close();
 });

@@ -4,6 +4,7 @@
  * used, so they should expire in the order in which they were added.
  */
 import { deflateRawSync, inflateRawSync } from "node:zlib";
+import { copyShortLived } from "../../../store/base/short_lived.ts";
 
 /** Takes half a millisecond to compress or decompress. */
 const BLOCK_BYTES = 64 * 1024;
@@ -30,16 +31,23 @@ export class PackedBytes {
 
   /** @param revision of the write of the value */
   add(value: Uint8Array, revision: number): PackedValue {
-    if (this.#used + value.length > this.#block.plain!.length) {
-      this.#block.compressed = new Uint8Array(deflateRawSync(this.#block.plain!, { level: 1 }));
-      if (this.#filled.push(this.#block) > PLAIN_BLOCKS) this.#filled.shift()!.release();
-      this.#block = new Block(this, new Uint8Array(Math.max(BLOCK_BYTES, value.length)));
-      this.#used = 0;
-    }
+    if (this.#used + value.length > this.#block.plain!.length) this.#nextBlock(value.length);
     const start = this.#used;
     this.#used += value.length;
     this.#block.plain!.set(value, start);
     return new PackedValue(this.#block, start, value.length, revision);
+  }
+
+  /** Reuses the memory of the oldest plain block, which only a major collection would free. */
+  #nextBlock(minBytes: number): void {
+    const filled = this.#block.plain!.subarray(0, this.#used);
+    this.#block.compressed = new Uint8Array(deflateRawSync(filled, { level: 1 }));
+    const oldest = this.#filled.push(this.#block) > PLAIN_BLOCKS ? this.#filled.shift() : undefined;
+    const length = Math.max(BLOCK_BYTES, minBytes);
+    const plain = oldest?.plain?.length === length ? oldest.plain : new Uint8Array(length);
+    oldest?.release();
+    this.#block = new Block(this, plain);
+    this.#used = 0;
   }
 
   bytesOf(block: Block): Uint8Array {
@@ -70,7 +78,9 @@ export class PackedValue {
     readonly revision: number,
   ) {}
 
+  /** A copy, because the memory of the block is reused. */
   get bytes(): Uint8Array {
-    return this.block.owner.bytesOf(this.block).subarray(this.start, this.start + this.length);
+    const { block, length, start } = this;
+    return copyShortLived(block.owner.bytesOf(block).subarray(start, start + length));
   }
 }
