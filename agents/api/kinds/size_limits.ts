@@ -25,16 +25,13 @@ function sum(list: readonly Spec[] | undefined, count: (item: Spec) => number): 
   return (list ?? []).reduce((total: number, item) => total + count(item ?? {}), 0);
 }
 
-/** Returns a function that reads the value at a path of names. */
-function reader(path: string): (object: KubeObject) => Spec {
-  const names = path.split(".");
-  return (object) => names.reduce((part: Spec, name) => part?.[name], object);
-}
-
 function limit(path: string, most: number, unit = "items", count = sizeOf): SizeLimit {
-  const read = reader(path);
-  const [field] = path.split(".");
-  return { path, unit, most, field, count: (object) => count(read(object) ?? undefined) };
+  const names = path.split(".");
+  const countIn = (part: Spec) => {
+    for (let at = 0; at < names.length; at++) part = part?.[names[at]];
+    return part === undefined || part === null ? 0 : count(part);
+  };
+  return { path, unit, most, field: names[0], count: countIn };
 }
 
 function entries(path: string, most: number): SizeLimit {
