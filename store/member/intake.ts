@@ -50,7 +50,7 @@ export class Intake {
     }
     if (!fits) return { kind: "noSpace", directory: config.dataDirectory };
     // A delta needs the old value now, and memory for its result.
-    const usesDelta = kind === COMMAND.txn && !values.isSlow &&
+    const usesDelta = kind === COMMAND.txn && config.proposesDeltas !== false && !values.isSlow &&
       machine.state.kv.history.unfiledBytes < deltaBudgetOf(config);
     let short: Uint8Array | null;
     try {

@@ -65,6 +65,13 @@ Deno.test("a new store logs what changed, and restores the values at a start", a
   await (await open(disk.crash())).assertHistory(52);
 });
 
+Deno.test("a member that proposes no deltas logs whole values", async () => {
+  const disk = new FakeDisk();
+  const { update } = await open(disk, { proposesDeltas: false });
+  assert.ok(await update(10) > 10 * NOISE.length);
+  await (await open(disk.crash())).assertHistory(11);
+});
+
 Deno.test("an existing store keeps version 1 until it is raised", async () => {
   const disk = new FakeDisk();
   await (await open(disk, { storageVersion: 1 })).store.close();

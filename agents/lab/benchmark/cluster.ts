@@ -65,7 +65,9 @@ export async function startServer(
   options: ServerOptions = {},
 ): Promise<AsyncDisposable & { readonly api: ApiServer }> {
   await using stack = new AsyncDisposableStack();
-  const store = options.store ?? await openStore({ dataDirectory: join(directory, "store") });
+  // A delta would read the pod from the log twice for each binding.
+  const store = options.store ??
+    await openStore({ dataDirectory: join(directory, "store"), proposesDeltas: false });
   stack.defer(() => store.close());
   const api = await createApiServer({
     ...DEFAULT_CONFIG,
