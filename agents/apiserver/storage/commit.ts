@@ -176,8 +176,8 @@ function commitDraft(deps: CommitDependencies, parts: PutParts): Promise<StoredO
   }
   refuseManyValues(parts, value.length);
   // Objects can differ in ways that protobuf does not, such as an empty list and an absent one.
-  const isSame = isProtobuf && before?.size === value.length && !deps.isStale(key) &&
-    Buffer.compare(before.value, value) === 0;
+  const isSame = isProtobuf && before?.size === value.length &&
+    Buffer.compare(before.value, value) === 0 && !deps.isStale(key);
   if (isSame) return Promise.resolve(before);
   if (deps.capacity?.isShort) {
     const oldBytes = cacheOf(deps.watchCache, resource).get(key)?.size ?? null;

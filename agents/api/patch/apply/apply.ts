@@ -4,6 +4,7 @@
  * Source: structured-merge-diff's merge.Updater and apimachinery's util/managedfields (v1.36).
  */
 import type { KubeObject, ManagedFieldsEntry } from "../../meta.ts";
+import { formsOf } from "../../field_documents.ts";
 import { copyJson, equalJson } from "../../json_values.ts";
 import { parseExactJson } from "../../large_integers.ts";
 import { withoutNotedFields } from "../../schema/empty_fields.ts";
@@ -20,6 +21,7 @@ import {
   formatPaths,
   intersection,
   isEmptySet,
+  parseFields,
   union,
   withoutTop,
 } from "./field_set.ts";
@@ -370,6 +372,9 @@ export function trackUpdate(parts: UpdateParts): readonly ManagedFieldsEntry[] |
   const written = union(compared.modified, compared.added);
   const taken = union(written, compared.removed);
   if (live !== null && isEmptySet(taken)) return live;
+  const renewed = live?.length === 1 && isEmptySet(compared.removed) &&
+    withSameFields(live[0], manager, written, parts);
+  if (renewed) return [renewed];
   // Most updates don't concern the other managers, whose entries are shared without being parsed.
   const takenIn = takenByVersion(taken, parts.changes);
   const others = live?.filter((entry) => !concerns(entry, manager, takenIn(entry.apiVersion!))) ??
@@ -386,6 +391,24 @@ export function trackUpdate(parts: UpdateParts): readonly ManagedFieldsEntry[] |
   setFields(managers, { ...manager, time, fields: union(kept, gained) });
   capManagers(managers);
   return formatManagers(managers, others);
+}
+
+/**
+ * Most frequent updates, such as those of a Lease, only change values that their manager owns.
+ * @returns the manager's next entry; null if it is another one's, or lacks one of the fields
+ */
+function withSameFields(
+  entry: ManagedFieldsEntry,
+  { apiVersion, name, subresource }: Manager,
+  written: FieldSet,
+  { ignored, time }: UpdateParts,
+): ManagedFieldsEntry | null {
+  const isOwn = entry.manager === name && entry.operation === "Update" &&
+    entry.apiVersion === apiVersion && (entry.subresource ?? "") === subresource;
+  const fields = isOwn && formsOf(entry.fieldsV1) ? parseFields(entry.fieldsV1) : null;
+  const gained = difference(withoutTop(written, ignored), UNOWNED);
+  if (fields === null || isEmptySet(gained) || union(fields, gained) !== fields) return null;
+  return entry.time === time ? entry : { ...entry, time };
 }
 
 /** @returns null if the client replaces the live entries, or if they could have to be combined */
