@@ -12,6 +12,7 @@ import type {
   WatchStream,
 } from "../api/call.ts";
 import type { KubeObject, UserInfo } from "../api/meta.ts";
+import { unmanaged } from "../api/patch/apply/apply.ts";
 import { copySharing } from "../api/request_parts.ts";
 import { methodNotAllowed, unknownPath } from "../api/status.ts";
 import { callElsewhere, watchElsewhere } from "./aggregation/port_call.ts";
@@ -39,11 +40,16 @@ import type { Verb } from "../api/resource.ts";
  */
 function ownCopy({ resource, subresource, verb }: ApiCall, object: KubeObject): KubeObject {
   if (verb === "create" && subresource === "") return copySharing(resource, object);
-  if (subresource !== "status" || resource.custom !== undefined) {
-    return copySharingItems(object, resource.rules.sharedLists);
-  }
-  const { metadata, status } = object;
-  return { ...object, metadata: copyJson(metadata), ...(status && { status: copyJson(status) }) };
+  // Managed fields are replaced instead of changed; those of the stored object need no comparison.
+  const { managedFields } = object.metadata ?? {};
+  const isShared = managedFields !== undefined && Object.isFrozen(managedFields);
+  const rest = isShared ? unmanaged(object) : object;
+  const { metadata, status } = rest;
+  const copy = subresource !== "status" || resource.custom !== undefined
+    ? copySharingItems(rest, resource.rules.sharedLists)
+    : { ...rest, metadata: copyJson(metadata), ...(status && { status: copyJson(status) }) };
+  if (isShared) copy.metadata.managedFields = managedFields;
+  return copy;
 }
 
 /** The API for components of the same process. */

@@ -34,6 +34,9 @@ const NEAR_LIMIT_BYTES = 1500 * 1024;
 /** Lengthens the write of such a value, so that the store's limit leaves room for its deletion. */
 const ROOM: readonly RequestOp[] = [{ kind: "range", key: new Uint8Array(4096).fill(255) }];
 
+/** Besides those of the core group. */
+const SHALLOW_KINDS = ["Deployment", "EndpointSlice", "Lease", "ReplicaSet"];
+
 /** Each needs the deletion of another parent with the same marker, within one round trip. */
 const MAX_RESENDS = 16;
 
@@ -96,11 +99,15 @@ export function hasOtherEncoding(
 
 /**
  * Defaults, mutations and managed fields can add levels to a request that was within the limit.
- * Kinds of the core group have no fields of arbitrary JSON in which they could.
+ * The most frequently written kinds have no fields of arbitrary JSON in which they could.
  * Errors: throws ApiError 400.
  */
-function refuseDeep({ group }: Resource, draft: KubeObject, before?: StoredObject): void {
-  if (group === "") return;
+function refuseDeep(
+  { custom, group, kind }: Resource,
+  draft: KubeObject,
+  before?: StoredObject,
+): void {
+  if (group === "" || (custom === undefined && SHALLOW_KINDS.includes(kind))) return;
   const old = before?.isUnreadable === false ? before.object : null;
   if (becomesTooDeep(draft, old)) throw badRequest(TOO_DEEP);
 }
