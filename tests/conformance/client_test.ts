@@ -184,7 +184,9 @@ Deno.test({
       await direct.create(serviceAccounts, { metadata: { ...place, name: "default" } });
       const watches = await Promise.all([json, protobuf].map((client) => client.watch(pods)));
       const spec = { containers: [{ name: "c", image: "i" }] };
-      const made = await direct.create(pods, { metadata: place, spec }, { fieldManager: "maker" });
+      const made = await direct.create<KubeObject>(pods, { metadata: place, spec }, {
+        fieldManager: "maker",
+      });
       const { managedFields, ...metadata } = made.metadata;
       const [[whole], [short]] = await Promise.all(
         watches.map(async (watch) => (await watch[Symbol.asyncIterator]().next()).value),

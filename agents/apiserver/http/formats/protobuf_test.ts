@@ -50,9 +50,10 @@ Deno.test("protobuf: a watch event without managedFields equals a full encoding"
       const metadata = { name: "n", labels: { a: "b".repeat(size) }, finalizers: ["f"] };
       const draft = { apiVersion: "v1", kind: "ConfigMap", data: { k: "v" } };
       const value = encodeStored({ ...draft, metadata: { ...metadata, managedFields } }, true);
+      const served = { ...draft, metadata: { ...metadata, resourceVersion: "1234" } };
       assert.deepEqual(
         joinBytes(unmanagedParts(value, 1234, "ADDED")),
-        objectFrame("ADDED", { ...draft, metadata: { ...metadata, resourceVersion: "1234" } }),
+        objectFrame("ADDED", served),
       );
     }
   }
