@@ -197,7 +197,9 @@ Deno.test({
       assert.deepEqual(short.object, listed);
       assert.deepEqual(listed, JSON.parse(JSON.stringify({ ...made, metadata })));
       const labelled = { ...listed, metadata: { ...metadata, labels: { a: "b" } } };
-      const updated = await protobuf.update(pods, labelled, { fieldManager: "updater" });
+      const updated = await protobuf.update<KubeObject>(pods, labelled, {
+        fieldManager: "updater",
+      });
       const [kept, added] = updated.metadata.managedFields!;
       assert.deepEqual([kept], JSON.parse(JSON.stringify(managedFields)));
       assert.equal(added.manager, "updater");
