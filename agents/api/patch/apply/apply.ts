@@ -372,7 +372,8 @@ export function trackUpdate(parts: UpdateParts): readonly ManagedFieldsEntry[] |
   const written = union(compared.modified, compared.added);
   const taken = union(written, compared.removed);
   if (live !== null && isEmptySet(taken)) return live;
-  const renewed = live?.length === 1 && isEmptySet(compared.removed) &&
+  const keepsFields = isEmptySet(compared.added) && isEmptySet(compared.removed);
+  const renewed = keepsFields && live?.length === 1 &&
     withSameFields(live[0], manager, written, parts);
   if (renewed) return [renewed];
   // Most updates don't concern the other managers, whose entries are shared without being parsed.
