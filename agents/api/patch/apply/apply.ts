@@ -4,7 +4,6 @@
  * Source: structured-merge-diff's merge.Updater and apimachinery's util/managedfields (v1.36).
  */
 import type { KubeObject, ManagedFieldsEntry } from "../../meta.ts";
-import { formsOf } from "../../field_documents.ts";
 import { copyJson, equalJson } from "../../json_values.ts";
 import { parseExactJson } from "../../large_integers.ts";
 import { withoutNotedFields } from "../../schema/empty_fields.ts";
@@ -21,7 +20,6 @@ import {
   formatPaths,
   intersection,
   isEmptySet,
-  parseFields,
   union,
   withoutTop,
 } from "./field_set.ts";
@@ -30,6 +28,7 @@ import {
   capManagers,
   concerns,
   formatManagers,
+  hasAllFields,
   hasSecondEntry,
   hasValidHead,
   type Manager,
@@ -406,9 +405,8 @@ function withSameFields(
 ): ManagedFieldsEntry | null {
   const isOwn = entry.manager === name && entry.operation === "Update" &&
     entry.apiVersion === apiVersion && (entry.subresource ?? "") === subresource;
-  const fields = isOwn && formsOf(entry.fieldsV1) ? parseFields(entry.fieldsV1) : null;
   const gained = difference(withoutTop(written, ignored), UNOWNED);
-  if (fields === null || isEmptySet(gained) || union(fields, gained) !== fields) return null;
+  if (!isOwn || isEmptySet(gained) || !hasAllFields(entry.fieldsV1, gained)) return null;
   return entry.time === time ? entry : { ...entry, time };
 }
 

@@ -377,6 +377,24 @@ Deno.test("update: shares the entries of unconcerned managers, with the result o
   assert.ok(shared > 100, String(shared));
 });
 
+Deno.test("update: a sole manager gains the fields that it changes and does not own", () => {
+  const old = update(null, deployment({ replicas: 1, selector: { matchLabels: { a: "x" } } }), "m");
+  const changed = deployment({ replicas: 2, selector: { matchLabels: { a: "y" } } });
+  const [entry] = old.metadata.managedFields!;
+  assert.equal(update(old, changed, "m").metadata.managedFields![0], entry);
+  const partial: FieldsV1[] = [
+    { "f:spec": {} },
+    { "f:spec": { "f:selector": {} } },
+    // A part of a field is not the field.
+    { "f:spec": { "f:replicas": {}, "f:selector": { "f:matchLabels": {} } } },
+  ];
+  for (const fieldsV1 of partial) {
+    const metadata = { ...old.metadata, managedFields: [{ ...entry, fieldsV1 }] };
+    const fields = owned(update({ ...old, metadata }, changed, "m"), "m", "Update");
+    assert.ok(fields.includes(".spec.replicas") && fields.includes(".spec.selector"), `${fields}`);
+  }
+});
+
 Deno.test("update: unchanged lists keep their owners", () => {
   const base = deployment(podSpec({ name: "a", image: "a:1" }));
   const created = update(null, base, "maker");

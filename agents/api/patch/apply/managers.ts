@@ -4,6 +4,7 @@
  */
 import { type FieldsV1, formsOf } from "../../field_documents.ts";
 import type { ManagedFieldsEntry } from "../../meta.ts";
+import { isObject } from "../merge_patch.ts";
 import {
   fieldNode,
   type FieldSet,
@@ -132,6 +133,16 @@ function overlaps(fieldsV1: unknown, { owned, children }: FieldSet): boolean {
     if (overlaps((fieldsV1 as Record<string, unknown>)[element], child)) return true;
   }
   return false;
+}
+
+/** True if a FieldsV1 document has all of the fields. Reads only the members on their paths. */
+export function hasAllFields(fieldsV1: unknown, { owned, children }: FieldSet): boolean {
+  if (!isObject(fieldsV1)) return false;
+  if (owned && !("." in fieldsV1) && Object.keys(fieldsV1).length > 0) return false;
+  for (const [element, child] of children) {
+    if (!hasAllFields(fieldsV1[element], child)) return false;
+  }
+  return true;
 }
 
 /**
