@@ -72,7 +72,7 @@ Deno.test("node lifecycle: without heartbeats for the grace period all condition
       nowMillis: START + seconds * 1000,
     });
   const again = (afterMillis: number) => [{ kind: "requeue", afterMillis }];
-  assert.deepEqual(plan("a", 0), again(10_000));
+  assert.deepEqual(plan("a", 0), again(50_000));
   assert.deepEqual(plan("a", 46), again(4_001), "no later than the grace ends");
   assert.deepEqual(plan("a", 50), again(1));
   assert.deepEqual(kinds(plan("b", 51)), ["requeue"], "a renewal starts the grace anew");
@@ -105,6 +105,36 @@ Deno.test("node lifecycle: a lease that is longer than the grace period extends 
   assert.deepEqual(plan(0), [{ kind: "requeue", afterMillis: 80_000 }]);
   assert.deepEqual(kinds(plan(400)), ["requeue"]);
   assert.deepEqual(kinds(withLease("a", plan(401))), ["update nodes", "event", "requeue"]);
+});
+
+Deno.test("node lifecycle: a node that is rarely planned is lost within 5 s after its grace", () => {
+  const excluded = { "node.kubernetes.io/exclude-disruption": "" };
+  for (const labels of [{}, excluded]) {
+    for (let last = 0; last <= 200; last += 10) {
+      const row = nodeLifecycleController();
+      const own = node("True", { metadata: { name: "n1", labels } });
+      const due = new Map([["/", 3], ["n1", 0]]);
+      let [seconds, plans, isLost] = [-1, 0, false];
+      while (!isLost && ++seconds < 1000) {
+        const renewTime = String(Math.min(last, seconds - seconds % 10));
+        // Only the last renewal has the usual duration.
+        const spec = { renewTime, leaseDurationSeconds: seconds < last ? 200 : 40 };
+        const lease = { metadata: { name: "n1", namespace: "kube-node-lease" }, spec };
+        const view = memoryView(row, [[nodes, [own]], [leases, [lease]]]);
+        for (const [key, at] of due) {
+          if (at > seconds) continue;
+          if (key === "n1") plans++;
+          const planned = row.plan(key, { view, nowMillis: START + seconds * 1000 });
+          for (const action of withLease(renewTime, planned)) {
+            if (action.kind === "requeue") due.set(key, seconds + action.afterMillis / 1000);
+            isLost ||= action.kind === "update";
+          }
+        }
+      }
+      assert.ok(seconds > last + 50 && seconds <= last + 56, `${last} s, lost at ${seconds} s`);
+      assert.ok(plans <= 4 + last / 50, `${plans} plans in ${seconds} s`);
+    }
+  }
 });
 
 Deno.test("node lifecycle: taints follow the conditions", () => {

@@ -1,8 +1,8 @@
 /**
  * PURE. Detects nodes without heartbeats, sets taints from node conditions, and limits the rate of
  * evictions by the health of each zone.
- * Source: pkg/controller/nodelifecycle (v1.36), which looks every 5 s. A node that is well is
- * looked at half as often, and at the very moment when its grace would end.
+ * Source: pkg/controller/nodelifecycle (v1.36), which plans every node every 5 s. Here, that check
+ * only notes the heartbeats. A healthy node is planned when its grace period would end.
  */
 import { findCondition, isConditionTrue, isReady } from "../../api/conditions.ts";
 import { leases, nodes, pods } from "../../api/resources.ts";
@@ -29,11 +29,7 @@ const EXCLUDED = "node.kubernetes.io/exclude-disruption";
 const POLL_MILLIS = 5_000;
 /** Nodes that are created within this time are planned together. */
 const NEW_NODES_MILLIS = 1_000;
-/**
- * The interval of a kubelet's Lease renewals; nodes with a longer grace period are checked less
- * often.
- */
-const POLL_MILLIS_WHEN_HEALTHY = 10_000;
+/** A Lease that extends the grace period can become shorter, so its node is planned in between. */
 const POLLS_IN_GRACE = 5;
 /** If the periodic check is this late, the process was paused or its clock was set forward. */
 const PAUSE_MILLIS = 10_000;
@@ -73,6 +69,8 @@ interface Monitor {
   /** Nodes that were planned before. */
   readonly met: Set<string>;
   readonly lostPollMillis: number;
+  /** The shortest grace period. */
+  readonly graceMillis: number;
 }
 
 /**
@@ -90,6 +88,7 @@ export function nodeLifecycleController(
     disruption: new Disruption(whole),
     met: new Set<string>(),
     lostPollMillis: whole.lostPollMillis ?? POLL_MILLIS,
+    graceMillis: whole.graceMillis,
   };
   const pollMillis = whole.pollMillis ?? POLL_MILLIS;
   /** Time of the last plan; null until the periodic check has started. */
@@ -142,14 +141,14 @@ function zonesWatch(): Watch {
   };
 }
 
-/** Plans the whole cluster: the health of its zones sets the rate of evictions. */
+/** Notes the heartbeats of all nodes. The health of the zones sets the rate of evictions. */
 function checkAll(input: PlanInput, { health, disruption }: Monitor): void {
-  const counted = input.view.list<Node>(nodes)
-    .filter(({ metadata }) => metadata.labels?.[EXCLUDED] === undefined)
-    .map((node) => ({
-      zone: zoneOf(node),
-      isReady: isReady(node) && !health.isSilent(node, input),
-    }));
+  const counted: { zone: string; isReady: boolean }[] = [];
+  for (const node of input.view.list<Node>(nodes)) {
+    const isWell = isReady(node) && !health.isSilent(node, input);
+    const isCounted = node.metadata.labels?.[EXCLUDED] === undefined;
+    if (isCounted) counted.push({ zone: zoneOf(node), isReady: isWell });
+  }
   // The nodes' heartbeats can be missing because the control plane was unavailable.
   if (disruption.observe(counted, input.nowMillis)) health.restart(input.nowMillis);
 }
@@ -182,7 +181,7 @@ function planNode(key: string, input: PlanInput, monitor: Monitor): Action[] {
   const isWell = silentInMillis >= 0 && ready === "True";
   const eviction = planEviction(node, input, monitor);
   const rarely = Math.max(
-    POLL_MILLIS_WHEN_HEALTHY,
+    monitor.graceMillis,
     health.graceMillis(key, input.view) / POLLS_IN_GRACE,
   );
   // Without a rate of evictions, the node's turn depends on the next check of its zone.
