@@ -128,6 +128,21 @@ Deno.test("hollow: leases are renewed every 10 s, and node status every 5 min", 
   await hollow.stop();
 });
 
+Deno.test("hollow: leases are renewed in small groups, as often as one by one", async () => {
+  const { api, clock, hollow } = await world({ nodes: 1000 });
+  await clock.advance(10_000);
+  const groups: number[] = [];
+  for (let millis = 0; millis < 20_000; millis += 50) {
+    api.log.length = 0;
+    await clock.advance(50);
+    groups.push(api.log.filter((line) => line.startsWith("update leases")).length);
+  }
+  assert.equal(groups.reduce((sum, count) => sum + count), 2000);
+  assert.equal(groups.filter((count) => count > 0).length, 80);
+  assert.ok(Math.max(...groups) <= 30, `${groups}`);
+  await hollow.stop();
+});
+
 Deno.test("hollow: registered nodes renew their leases while others still register", async () => {
   const clock = new ManualClock();
   const api = new MemoryApi(clock);
