@@ -36,6 +36,19 @@ Deno.test("work queue: of two delays the shorter one applies", async () => {
   assert.equal(queue.take(), undefined);
 });
 
+Deno.test("work queue: a long delay does not replace a short one after the clock is set forward", async () => {
+  const timers = new ManualClock();
+  let jumpMillis = 0;
+  const nowMillis = () => timers.nowMillis() + jumpMillis;
+  const queue = new WorkQueue({ clock: { after: timers.after.bind(timers), nowMillis } });
+  queue.addAfter("a", 50_000);
+  jumpMillis = 3_600_000;
+  queue.addAfter("a", 100);
+  await timers.advance(100);
+  assert.equal(queue.take(), "a");
+  assert.equal(timers.pending, 0);
+});
+
 Deno.test("work queue: keys that are delayed together share a timer, and can be taken one by one", async () => {
   const clock = new ManualClock();
   const queue = new WorkQueue({ clock });
