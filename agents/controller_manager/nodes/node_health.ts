@@ -9,7 +9,7 @@ import { leases } from "../../api/resources.ts";
 import { nullIfNotFound } from "../../api/status.ts";
 import { parseMillis } from "../../api/time.ts";
 import type { Client } from "../../client/client.ts";
-import type { PlanInput, View } from "../../runtime/controller.ts";
+import type { PlanInput, View, Watch } from "../../runtime/controller.ts";
 import type { Node, StatusCondition } from "../../api/types.ts";
 
 const LEASE_NAMESPACE = "kube-node-lease";
@@ -21,6 +21,15 @@ export interface HealthConfig {
   /** Grace period of a node without a first heartbeat, from its creation. */
   readonly startupGraceMillis: number;
 }
+
+/** A Lease can extend its node's grace period, which ends earlier if it is shortened or deleted. */
+export const SHORTENED_LEASES: Watch = {
+  resource: leases,
+  keysOf: ({ metadata }) => metadata.namespace === LEASE_NAMESPACE ? [metadata.name!] : [],
+  ignoresNew: true,
+  ignoreUpdate: (lease, old) =>
+    (lease.spec?.leaseDurationSeconds ?? 0) >= (old.spec?.leaseDurationSeconds ?? 0),
+};
 
 interface Seen {
   /** Renewal and heartbeat as they were last seen. */
@@ -75,10 +84,6 @@ export class NodeHealth {
   }
 
   /** Grace period of a node that has sent heartbeats. */
-  graceMillis(name: string, view: View): number {
-    return this.#graceOf(leaseOf(name, view));
-  }
-
   #graceOf(lease: LeaseSpec | undefined): number {
     return Math.max(this.#config.graceMillis, 1000 * (lease?.leaseDurationSeconds ?? 0));
   }

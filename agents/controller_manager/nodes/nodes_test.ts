@@ -4,6 +4,8 @@ import { leases, nodes, pods } from "../../api/resources.ts";
 import { formatTime } from "../../api/time.ts";
 import type { KubeObject } from "../../api/meta.ts";
 import { memoryView } from "../../../tests/fakes/memory_view.ts";
+import type { Change } from "../../client/informer.ts";
+import { PlanMemory } from "../../runtime/plan_memory.ts";
 import type { Action } from "../../runtime/controller.ts";
 import { nodeLifecycleController, wantedTaints } from "./plan_node_lifecycle.ts";
 import { podGarbageCollector } from "./plan_pod_gc.ts";
@@ -72,7 +74,7 @@ Deno.test("node lifecycle: without heartbeats for the grace period all condition
       nowMillis: START + seconds * 1000,
     });
   const again = (afterMillis: number) => [{ kind: "requeue", afterMillis }];
-  assert.deepEqual(plan("a", 0), again(50_000));
+  assert.deepEqual(plan("a", 0), again(50_001));
   assert.deepEqual(plan("a", 46), again(4_001), "no later than the grace ends");
   assert.deepEqual(plan("a", 50), again(1));
   assert.deepEqual(kinds(plan("b", 51)), ["requeue"], "a renewal starts the grace anew");
@@ -102,7 +104,7 @@ Deno.test("node lifecycle: a lease that is longer than the grace period extends 
   const lease = { metadata: { name: "n1", namespace: "kube-node-lease" }, spec };
   const view = memoryView(row, [[nodes, [node("True")]], [leases, [lease]]]);
   const plan = (seconds: number) => row.plan("n1", { view, nowMillis: START + seconds * 1000 });
-  assert.deepEqual(plan(0), [{ kind: "requeue", afterMillis: 80_000 }]);
+  assert.deepEqual(plan(0), [{ kind: "requeue", afterMillis: 400_001 }]);
   assert.deepEqual(kinds(plan(400)), ["requeue"]);
   assert.deepEqual(kinds(withLease("a", plan(401))), ["update nodes", "event", "requeue"]);
 });
@@ -117,8 +119,7 @@ Deno.test("node lifecycle: a node that is rarely planned is lost within 5 s afte
       let [seconds, plans, isLost] = [-1, 0, false];
       while (!isLost && ++seconds < 1000) {
         const renewTime = String(Math.min(last, seconds - seconds % 10));
-        // Only the last renewal has the usual duration.
-        const spec = { renewTime, leaseDurationSeconds: seconds < last ? 200 : 40 };
+        const spec = { renewTime, leaseDurationSeconds: 40 };
         const lease = { metadata: { name: "n1", namespace: "kube-node-lease" }, spec };
         const view = memoryView(row, [[nodes, [own]], [leases, [lease]]]);
         for (const [key, at] of due) {
@@ -134,6 +135,29 @@ Deno.test("node lifecycle: a node that is rarely planned is lost within 5 s afte
       assert.ok(seconds > last + 50 && seconds <= last + 56, `${last} s, lost at ${seconds} s`);
       assert.ok(plans <= 4 + last / 50, `${plans} plans in ${seconds} s`);
     }
+  }
+});
+
+Deno.test("node lifecycle: of the changes of its Lease, a shorter duration or the deletion plans a node", () => {
+  const row = nodeLifecycleController();
+  const watch = row.watches.find(({ resource }) => resource === leases)!;
+  const input = { view: memoryView(row, []), nowMillis: START };
+  const lease = (leaseDurationSeconds: number, namespace = "kube-node-lease") => ({
+    metadata: { name: "n1", namespace },
+    spec: { leaseDurationSeconds },
+  });
+  const changes: [Change, string[]][] = [
+    [{ type: "add", object: lease(400) }, []],
+    [{ type: "update", object: lease(400), old: lease(400) }, []],
+    [{ type: "update", object: lease(400), old: lease(40) }, []],
+    [{ type: "update", object: lease(40), old: lease(400) }, ["n1"]],
+    [{ type: "delete", object: lease(400) }, ["n1"]],
+    [{ type: "delete", object: lease(400, "default") }, []],
+  ];
+  for (const [change, expected] of changes) {
+    const keys = new Set<string>();
+    new PlanMemory().observe(watch, change, input, (key) => keys.add(key));
+    assert.deepEqual([...keys], expected, JSON.stringify(change));
   }
 });
 

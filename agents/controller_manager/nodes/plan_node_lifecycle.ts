@@ -1,11 +1,11 @@
 /**
  * PURE. Detects nodes without heartbeats, sets taints from node conditions, and limits the rate of
  * evictions by the health of each zone.
- * Source: pkg/controller/nodelifecycle (v1.36), which plans every node every 5 s. Here, that check
- * only notes the heartbeats. A healthy node is planned when its grace period would end.
+ * A periodic check notes the heartbeats; a healthy node is planned when its grace period would end.
+ * Source: pkg/controller/nodelifecycle (v1.36).
  */
 import { findCondition, isConditionTrue, isReady } from "../../api/conditions.ts";
-import { leases, nodes, pods } from "../../api/resources.ts";
+import { nodes, pods } from "../../api/resources.ts";
 import { formatTime, parseMillis } from "../../api/time.ts";
 import type { KubeObject } from "../../api/meta.ts";
 import type { Action, Call, Controller, PlanInput, Watch } from "../../runtime/controller.ts";
@@ -13,7 +13,13 @@ import { statusWrite } from "../../runtime/status_write.ts";
 import type { Node, Pod, StatusCondition, Taint } from "../../api/types.ts";
 import { withPodCondition } from "../pod_state.ts";
 import { DEFAULT_DISRUPTION, Disruption, type DisruptionConfig, zoneOf } from "./disruption.ts";
-import { type HealthConfig, NodeHealth, readRenewal, unknownConditions } from "./node_health.ts";
+import {
+  type HealthConfig,
+  NodeHealth,
+  readRenewal,
+  SHORTENED_LEASES,
+  unknownConditions,
+} from "./node_health.ts";
 import { isSameTaint, NOT_READY, UNREACHABLE } from "./taints.ts";
 import { after, inOrder } from "../../runtime/in_order.ts";
 import { allNamespaces } from "../../runtime/reach.ts";
@@ -29,8 +35,6 @@ const EXCLUDED = "node.kubernetes.io/exclude-disruption";
 const POLL_MILLIS = 5_000;
 /** Nodes that are created within this time are planned together. */
 const NEW_NODES_MILLIS = 1_000;
-/** A Lease that extends the grace period can become shorter, so its node is planned in between. */
-const POLLS_IN_GRACE = 5;
 /** If the periodic check is this late, the process was paused or its clock was set forward. */
 const PAUSE_MILLIS = 10_000;
 
@@ -49,7 +53,7 @@ export function nodeIndex(pod: KubeObject): readonly string[] {
 
 /** The times of the node controller, and how fast it evicts. */
 export interface NodeLifecycleConfig extends HealthConfig, DisruptionConfig {
-  /** Interval at which the health of zones is computed. Default 5,000. */
+  /** Interval at which heartbeats are noted, and the health of zones is computed. Default 5,000. */
   readonly pollMillis?: number;
   /** Interval at which a node that is not ready is checked. Default 5,000. */
   readonly lostPollMillis?: number;
@@ -69,8 +73,6 @@ interface Monitor {
   /** Nodes that were planned before. */
   readonly met: Set<string>;
   readonly lostPollMillis: number;
-  /** The shortest grace period. */
-  readonly graceMillis: number;
 }
 
 /**
@@ -88,7 +90,6 @@ export function nodeLifecycleController(
     disruption: new Disruption(whole),
     met: new Set<string>(),
     lostPollMillis: whole.lostPollMillis ?? POLL_MILLIS,
-    graceMillis: whole.graceMillis,
   };
   const pollMillis = whole.pollMillis ?? POLL_MILLIS;
   /** Time of the last plan; null until the periodic check has started. */
@@ -103,7 +104,7 @@ export function nodeLifecycleController(
     watches: [
       { resource: nodes, keysOf: (node) => [node.metadata.name!] },
       zonesWatch(),
-      { resource: leases },
+      SHORTENED_LEASES,
       { resource: pods, indexes: { [BY_NODE]: nodeIndex } },
     ],
     plan(key, input) {
@@ -141,7 +142,7 @@ function zonesWatch(): Watch {
   };
 }
 
-/** Notes the heartbeats of all nodes. The health of the zones sets the rate of evictions. */
+/** Notes the heartbeats of the ready nodes. The health of the zones sets the rate of evictions. */
 function checkAll(input: PlanInput, { health, disruption }: Monitor): void {
   const counted: { zone: string; isReady: boolean }[] = [];
   for (const node of input.view.list<Node>(nodes)) {
@@ -180,14 +181,10 @@ function planNode(key: string, input: PlanInput, monitor: Monitor): Action[] {
   const ready = findCondition(node.status?.conditions, "Ready")?.status;
   const isWell = silentInMillis >= 0 && ready === "True";
   const eviction = planEviction(node, input, monitor);
-  const rarely = Math.max(
-    monitor.graceMillis,
-    health.graceMillis(key, input.view) / POLLS_IN_GRACE,
-  );
   // Without a rate of evictions, the node's turn depends on the next check of its zone.
   const isDecided = eviction.taint !== null || eviction.afterMillis < Infinity;
   const lostMillis = isDecided ? monitor.lostPollMillis : POLL_MILLIS;
-  const pollMillis = isWell ? Math.min(rarely, silentInMillis + 1) : lostMillis;
+  const pollMillis = isWell ? silentInMillis + 1 : lostMillis;
   return [
     ...planTaints(node, input.nowMillis, eviction.taint),
     ...planPods(node, input),
