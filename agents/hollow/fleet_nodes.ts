@@ -69,7 +69,7 @@ const SHORTEST_TICK_MILLIS = 100;
 const LONGEST_TICK_MILLIS = 1_000;
 /** The renewals of a pass share one sync of the store's log, and delay other work by about 2 ms. */
 const RENEWALS_PER_TICK = 25;
-/** So that a renewal is late by at most a tenth of its interval. */
+/** Limits how late the renewals of a small fleet are. */
 const FEWEST_TICKS_PER_INTERVAL = 10;
 const RETRY_MILLIS = 1_000;
 const REGISTRATIONS_IN_FLIGHT = 32;
@@ -234,10 +234,11 @@ export class FleetNodes {
         void this.#beat(node, () => this.#renew(node));
       }
     }
-    const ticks = Math.max(FEWEST_TICKS_PER_INTERVAL, this.#byName.size / RENEWALS_PER_TICK);
+    const groups = Math.ceil(this.#byName.size / RENEWALS_PER_TICK);
+    const ticks = Math.max(FEWEST_TICKS_PER_INTERVAL, groups);
     const wait = Math.min(
       LONGEST_TICK_MILLIS,
-      Math.max(SHORTEST_TICK_MILLIS, renewalMillis / ticks),
+      Math.max(SHORTEST_TICK_MILLIS, Math.ceil(renewalMillis / ticks)),
     );
     this.#cancelTick = clock.after(wait, () => this.#tick());
   }

@@ -129,7 +129,7 @@ Deno.test("hollow: leases are renewed every 10 s, and node status every 5 min", 
 });
 
 Deno.test("hollow: leases are renewed in small groups, as often as one by one", async () => {
-  const { api, clock, hollow } = await world({ nodes: 1000 });
+  const { api, clock, hollow } = await world({ nodes: 490 });
   await clock.advance(10_000);
   const groups: number[] = [];
   for (let millis = 0; millis < 20_000; millis += 50) {
@@ -137,8 +137,8 @@ Deno.test("hollow: leases are renewed in small groups, as often as one by one", 
     await clock.advance(50);
     groups.push(api.log.filter((line) => line.startsWith("update leases")).length);
   }
-  assert.equal(groups.reduce((sum, count) => sum + count), 2000);
-  assert.equal(groups.filter((count) => count > 0).length, 80);
+  assert.equal(groups.reduce((sum, count) => sum + count), 980);
+  assert.equal(groups.filter((count) => count > 0).length, 40);
   assert.ok(Math.max(...groups) <= 30, `${groups}`);
   await hollow.stop();
 });
