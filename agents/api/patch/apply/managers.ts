@@ -135,7 +135,7 @@ function overlaps(fieldsV1: unknown, { owned, children }: FieldSet): boolean {
   return false;
 }
 
-/** True if a FieldsV1 document has all of the fields. Reads only the members on their paths. */
+/** True if a FieldsV1 document has all of the fields. Like `overlaps`, it builds no set. */
 export function hasAllFields(fieldsV1: unknown, { owned, children }: FieldSet): boolean {
   if (!isObject(fieldsV1)) return false;
   if (owned && !("." in fieldsV1) && Object.keys(fieldsV1).length > 0) return false;
