@@ -107,6 +107,8 @@ export class PodHistory {
       if (owner !== "" && !this.#preempted.has(owner)) this.#preempted.set(owner, []);
       this.#preempted.get(owner)?.push(times);
     }
+    // On a node that has failed, it is never removed.
+    if (pod.metadata.deletionTimestamp !== undefined) noteDeletion(past);
     if (!past.isOver && isFinished(pod)) {
       past.isOver = true;
       // A deleted pod did not complete.
@@ -127,9 +129,7 @@ export class PodHistory {
   forget(uid: string): boolean {
     const past = this.#pods.get(uid);
     if (past?.boundMillis === null) this.unplaced--;
-    if (past && !past.isEvicted && Number.isNaN(past.times.endMillis)) {
-      past.times.durationMillis = null;
-    }
+    if (past) noteDeletion(past);
     this.#pods.delete(uid);
     return past?.isOver === false;
   }
@@ -161,6 +161,11 @@ export class PodHistory {
     this.#lost.lostGpuHours += count * milli * ranMillis / PER_HOUR;
     this.#lost.lostCpuHours += spec.requests.cpuMilli * ranMillis / PER_HOUR;
   }
+}
+
+/** A deleted pod is no unfinished job, unless it was preempted. */
+function noteDeletion({ isEvicted, times }: Past): void {
+  if (!isEvicted && Number.isNaN(times.endMillis)) times.durationMillis = null;
 }
 
 function groupOf({ metadata, spec }: Pod): string {

@@ -19,3 +19,15 @@ Deno.test("each wave of a gang is one job, and so is each pod of another group",
   const { count, waitingSeconds, completionSeconds } = history.jobs;
   assert.deepEqual([count, waitingSeconds.mean, completionSeconds.mean], [4, 10, 50]);
 });
+
+Deno.test("a deleted pod that stays on a failed node is no unfinished job", () => {
+  const history = new PodHistory([]);
+  const metadata = { uid: "a", namespace: "default", annotations: { "balsa.dev/duration": "9m" } };
+  const spec = { containers: [], restartPolicy: "Never", nodeName: "n" };
+  const pod = { metadata, spec, status: { phase: "Running" } } as Pod;
+  history.observe(pod, 0);
+  assert.equal(history.jobs.unfinished, 1);
+  const deletionTimestamp = "2026-01-01T00:06:00Z";
+  history.observe({ ...pod, metadata: { ...metadata, deletionTimestamp } }, 350_000);
+  assert.deepEqual([history.jobs.unfinished, history.jobs.ended], [undefined, 0]);
+});
