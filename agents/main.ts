@@ -1,12 +1,13 @@
 /** The `balsa` command: loads only the file of the requested command. */
 import { seedEarly } from "../store/base/deno/early_seed.ts";
+import { denoProblem, PINNED_DENO } from "../store/base/deno/version.ts";
 import { closest } from "../store/base/flags/flag_table.ts";
 import { escapeConsole } from "../store/base/process_output.ts";
 import { type ExitCode, formatHelp } from "./commands/command.ts";
 import { describeFailure } from "./commands/failure.ts";
 import { formatCommands, OVERVIEW } from "./commands/help.ts";
 import { COMMANDS, INTERNAL } from "./commands/list.ts";
-import { denoProblem, PINNED_DENO, requireLinux } from "./machine/platform.ts";
+import { requireLinux } from "./machine/platform.ts";
 
 const HELP: readonly (string | undefined)[] = ["help", "--help", "-h"];
 const ACCEPTED = { ...COMMANDS, ...INTERNAL };
@@ -19,12 +20,12 @@ const RARELY_TLS = [
 
 /** @returns the exit code */
 export async function main(words: readonly string[]): Promise<ExitCode> {
-  const problem = denoProblem(Deno.version.deno);
+  const [word] = words;
+  const problem = denoProblem(Deno.version.deno, word === "up" ? "up" : "balsa");
   if (problem !== null) {
     console.error(`balsa: ${problem}`);
     return 1;
   }
-  const [word] = words;
   if (word === undefined) {
     console.error(OVERVIEW);
     return 1;

@@ -1,4 +1,5 @@
 /** One member as a command, under etcd's flag names. */
+import { denoProblem } from "./base/deno/version.ts";
 import { closest } from "./base/flags/flag_table.ts";
 import { guardConsole } from "./base/process_output.ts";
 import { findStrayVariables, formatHelp, parseServerFlags } from "./server_flags.ts";
@@ -8,6 +9,8 @@ import { startVerbosity } from "./base/verbosity.ts";
 const STOP_MILLIS = 5_000;
 
 async function main(args: readonly string[]): Promise<number> {
+  const problem = denoProblem(Deno.version.deno, "store");
+  if (problem !== null) return refuse([problem]);
   const environment = Deno.env.toObject();
   if (args[0] === "restore") {
     const { runRestore } = await import("./restore_command.ts");

@@ -4,6 +4,7 @@
  */
 import { relative, resolve } from "node:path";
 import { parseArgs } from "node:util";
+import { denoProblem } from "../store/base/deno/version.ts";
 import { longestFirst } from "./runner/admission.ts";
 import { oldestFirst } from "./runner/background.ts";
 import { endRunsOnSignals } from "./runner/deno_process.ts";
@@ -146,6 +147,11 @@ function readArguments(): { readonly words: string[]; readonly flags: Flags } {
 
 /** @returns the exit code */
 async function main(): Promise<number> {
+  const tooOld = denoProblem(Deno.version.deno, "test");
+  if (tooOld !== null) {
+    console.error(tooOld);
+    return 1;
+  }
   const { flags, words } = readArguments();
   if (flags.help || flags.failures) {
     console.log(flags.help ? USAGE : formatFailures().join("\n"));

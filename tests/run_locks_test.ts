@@ -1,6 +1,7 @@
 /** Tests of the packages that the first start downloads: only those that running needs. */
 import assert from "node:assert/strict";
 import { join } from "node:path";
+import { startCommand } from "../agents/machine/start_command.ts";
 import { RUN_LOCKS, runLock } from "./run_locks.ts";
 import { projectRoot } from "./source_tree.ts";
 
@@ -14,9 +15,12 @@ for (const { lock, entries } of RUN_LOCKS) {
   });
 }
 
-Deno.test("the tasks for users use these lock files, with --frozen", () => {
-  const { tasks } = JSON.parse(Deno.readTextFileSync(join(projectRoot(), "deno.json")));
-  for (const [task, lock] of [["up", "agents"], ["balsa", "agents"], ["store", "store"]]) {
-    assert.match(tasks[task], new RegExp(`--no-config .*--lock=${lock}/deno.lock --frozen`));
+Deno.test("Balsa and its store start with these lock files, and with --frozen", () => {
+  for (const [program, directory] of [["balsa", "agents"], ["store", "store"]] as const) {
+    const { command } = startCommand([], program);
+    const lock = join(projectRoot(), directory, "deno.lock");
+    for (const flag of ["--no-config", `--lock=${lock}`, "--frozen"]) {
+      assert(command.includes(flag), `${program} lacks ${flag}`);
+    }
   }
 });

@@ -11,7 +11,7 @@ on:
 permissions:
   contents: read
 jobs:
-  # Unit tests, format, lint, types, simulations and released APIs.
+  # Unit tests, format, lint, types and simulations.
   newcomer:
     runs-on: ubuntu-24.04
     timeout-minutes: 60
@@ -34,7 +34,7 @@ jobs:
     steps:
       - uses: actions/checkout@v4
         with:
-          # The tests of upgrades build earlier releases from their commits.
+          # The tests of upgrades build the previous release from its commit.
           fetch-depth: 0
       - uses: mamba-org/setup-micromamba@v2
         with:

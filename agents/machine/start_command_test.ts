@@ -1,10 +1,10 @@
 /** Tests that all ways to start Balsa give Deno the same flags, permissions and environment. */
 import assert from "node:assert/strict";
 import { join } from "node:path";
+import { PINNED_DENO } from "../../store/base/deno/version.ts";
 import { projectRoot } from "../../tests/source_tree.ts";
 import { temporaryDirectory } from "../package/files.ts";
-import { isAtLeast, PINNED_DENO } from "./platform.ts";
-import { bundledTask, parseTask, startCommand } from "./start_command.ts";
+import { startCommand } from "./start_command.ts";
 
 const VARIABLE = "DENO_TLS_CA_STORE";
 const PLATFORM = Deno.build.arch === "aarch64" ? "linux-arm64-glibc" : "linux-x64-glibc";
@@ -14,7 +14,7 @@ async function installedCommand(
   env: Record<string, string>,
   platform = PLATFORM,
 ): Promise<readonly string[]> {
-  const root = await Deno.realPath(await Deno.makeTempDir());
+  const root = await Deno.realPath(await Deno.makeTempDir({ prefix: "with space " }));
   try {
     const deno = join(root, "node_modules/@deno", platform, "deno");
     await Deno.mkdir(join(root, "agents/package"), { recursive: true });
@@ -23,6 +23,7 @@ async function installedCommand(
     await Deno.writeTextFile(deno, `#!/bin/sh\nprintf '%s\\n' ${words}\n`, { mode: 0o755 });
     const program = join(root, "agents/package/balsa");
     await Deno.copyFile(join(projectRoot(), "agents/package/balsa"), program);
+    await Deno.symlink(join(projectRoot(), "agents/machine"), join(root, "agents/machine"));
     const { PATH } = Deno.env.toObject();
     const command = new Deno.Command(program, {
       args: ["up"],
@@ -36,15 +37,13 @@ async function installedCommand(
   }
 }
 
-Deno.test("tasks, installed command and systemd units start Balsa in the same way", async () => {
-  const { tasks } = JSON.parse(await Deno.readTextFile(join(projectRoot(), "deno.json")));
-  assert.equal(tasks.up, `${tasks.balsa} up`);
+Deno.test("the installed command and systemd units start Balsa in the same way", async () => {
   const { command: [program, ...args], environment } = startCommand(["up"]);
   assert.equal(program, Deno.execPath());
   // Deno needs `--allow-all` for files below /proc and /sys.
   assert(args.includes("--allow-all"));
   assert.deepEqual(environment, { [VARIABLE]: "system,mozilla", DENO_NO_UPDATE_CHECK: "1" });
-  const [, ...bundled] = parseTask(bundledTask(tasks.balsa), projectRoot(), ["up"]).command;
+  const [, ...bundled] = startCommand(["up"], "balsa", projectRoot()).command;
   assert.equal(bundled.at(-2), join(projectRoot(), "dist/command/agents.main.js"));
   assert.deepEqual(await installedCommand({}), ["", environment[VARIABLE], "1", ...bundled]);
   const [, chosen] = await installedCommand({ [VARIABLE]: "system" });
@@ -69,25 +68,34 @@ Deno.test("the installed command chooses the package of Deno for its system", as
   await Deno.remove(bin, { recursive: true });
 });
 
-Deno.test("the tasks, the package and the lock files have the pinned Deno", async () => {
-  const read = async (path: string) =>
-    JSON.parse(await Deno.readTextFile(join(projectRoot(), path)));
-  const { deno: _, ...tasks } = (await read("deno.json")).tasks;
-  for (const task of Object.values(tasks)) assert.match(`${task}`, /&& "\$\(deno task -q deno\)" /);
-  const { optionalDependencies } = await read("package.json");
-  for (const [arch, cpu] of [["x86_64", "x64"], ["aarch64", "arm64"]]) {
-    const name = `@deno/linux-${cpu}-glibc`;
-    assert.equal(optionalDependencies[name], PINNED_DENO);
-    const { npm } = await read(`agents/machine/deno/${arch}.lock`);
-    assert.deepEqual(Object.keys(npm), [`${name}@${PINNED_DENO}`]);
+Deno.test("the package, the README and the scripts name only the pinned Deno", async () => {
+  const read = (path: string) => Deno.readTextFile(join(projectRoot(), path));
+  const { optionalDependencies } = JSON.parse(await read("package.json"));
+  assert.deepEqual(new Set(Object.values(optionalDependencies)), new Set([PINNED_DENO]));
+  const scripts = [".ci/run", ".ci/test_as_newcomer", ".ci/test_with_tools"];
+  for (
+    const path of [...scripts, "README.md", "agents/commands/README.md", "agents/package/prepare"]
+  ) {
+    const named = (await read(path)).match(/\bdeno@[\d.]+/g);
+    assert.deepEqual(new Set(named), new Set([`deno@${PINNED_DENO}`]), path);
   }
-  if (Deno.build.os === "linux") assert(isAtLeast(Deno.version.deno, PINNED_DENO));
+});
+
+Deno.test("the tasks start their programs with one short line", async () => {
+  for (const task of ["up", "balsa", "store"]) {
+    const options = { args: ["task", task, "--help"], cwd: projectRoot(), env: { NO_COLOR: "1" } };
+    const { stderr, stdout, success } = await new Deno.Command(Deno.execPath(), options).output();
+    const printed = new TextDecoder().decode(stderr);
+    assert(success, printed);
+    assert.match(printed, /^Task .{1,110}\n/);
+    assert.match(new TextDecoder().decode(stdout), /Usage: /);
+  }
 });
 
 Deno.test("everything that downloads packages trusts the CAs of the machine", async () => {
   const read = (path: string) => Deno.readTextFile(join(projectRoot(), path));
   const { tasks } = JSON.parse(await read("deno.json"));
-  const setting = new RegExp(`^export ${VARIABLE}=system,mozilla && `);
+  const setting = new RegExp(`^${VARIABLE}=system,mozilla deno `);
   for (const [name, command] of Object.entries(tasks)) assert.match(`${command}`, setting, name);
   assert.match(
     await read("agents/package/prepare"),

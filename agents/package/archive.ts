@@ -6,7 +6,7 @@ import { createHash } from "node:crypto";
 import { existsSync } from "node:fs";
 import { basename, join, resolve } from "node:path";
 import { parseArgs } from "node:util";
-import { denoProblem, NPX_DENO, PINNED_DENO } from "../machine/platform.ts";
+import { denoProblem, PINNED_DENO } from "../../store/base/deno/version.ts";
 import { BUNDLE } from "../machine/start_command.ts";
 import { directoryName, hashFile } from "../operations/upgrade/release.ts";
 import { bundleCommand, LICENCES } from "./bundle_command.ts";
@@ -20,15 +20,15 @@ const USAGE =
 const DOWNLOADS = {
   amd64: [
     "@deno/linux-x64-glibc",
-    "Tb1+MxuGrPT3T7E+tiG0C9W/hbgakzvbkJHI9xPEWlmafODo8S+3FSHxpAQcrXG67/MCpTpB2TR6Lye1xT9S/w==",
+    "YaUdEATJDlunnuEqEUeHAJqG2/GaNdtkH+hphSx1j23mQpZUFbntqL52Keok4W8WWknOV5ZB5eXOwZaB0vyt4w==",
   ],
   arm64: [
     "@deno/linux-arm64-glibc",
-    "FVksZNspfenOxc2eOI8vq/ncg3mdcrh7/0MHU/rS5dCDmesVCgQJdiRoV6dVfvLAka1Qv0RYxG8ss3bLCEX1bQ==",
+    "j0z3MS9mE38mRUPZRfL0KrwHZxdZWkhiQ2ZMBIpn6Cq449GfcO2/08e1oJFNWtIzV3CU1XtaCkjITPjbJ6wIrA==",
   ],
   licence: [
     "deno",
-    "cr16GxYiUeH1juNvFTMOxt99V5QRVmANfy5UsZvE5hjC6P/o4Op/MBbRhLeBOL8WJpV6tr9hb+Kjb1MW0nEoVg==",
+    "8f86bVfXh7Qb6n3CwDa7BWHBUMTQX5D8EEmz3DKpU1djm1XV7Zo2MLHhbBu3f2lye9cB1aPN82u2pz/aSpXe5w==",
   ],
 } as const;
 
@@ -57,7 +57,7 @@ export async function buildArchives(
   const tree = join(stage.path, "release");
   const listed = await git("ls-files", "-z", "--cached", "--others", "--exclude-standard");
   await fillTree(tree, listed.split("\0"), commit);
-  await download(DOWNLOADS.licence, NPX_DENO, "LICENSE", join(tree, "licences/deno.txt"));
+  await download(DOWNLOADS.licence, PINNED_DENO, "LICENSE", join(tree, "licences/deno.txt"));
   await Deno.mkdir(directory, { recursive: true });
   const archives: string[] = [];
   for (const architecture of architectures) {
@@ -119,7 +119,7 @@ async function download(
   const pack = ["npm", "pack", "--loglevel=error", "--prefer-offline", `${name}@${version}`];
   const tarball = join(stage.path, (await run(pack, stage.path)).trim());
   const found = createHash("sha512").update(Deno.readFileSync(tarball)).digest("base64");
-  if (version === (name === "deno" ? NPX_DENO : PINNED_DENO) && found !== sha512) {
+  if (version === PINNED_DENO && found !== sha512) {
     throw new Error(`${name}@${version} has the SHA-512 ${found}, not ${sha512}`);
   }
   await run(["tar", "--extract", `--file=${tarball}`, `package/${file}`], stage.path);
@@ -133,7 +133,7 @@ if (import.meta.main) {
   const deno = String(values.deno);
   const isValid = others.length === 0 && Object.keys(values).length === 1 &&
     /^\d+\.\d+\.\d+$/.test(deno);
-  const problem = isValid ? denoProblem(deno) : USAGE;
+  const problem = isValid ? denoProblem(deno, "archive") : USAGE;
   if (problem !== null) {
     console.error(problem);
     Deno.exit(values.help ? 0 : 1);

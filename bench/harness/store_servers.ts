@@ -4,14 +4,12 @@
  * afterwards.
  */
 import { join } from "node:path";
-import { parseTask } from "../../agents/machine/start_command.ts";
+import { startCommand } from "../../agents/machine/start_command.ts";
 import { freePort } from "../../tests/free_port.ts";
 import type { CertificateFiles } from "../../tests/system/store/certificates.ts";
 import { type DelayRelay, startDelayRelay } from "./delay_relay.ts";
 
 const READY_MILLIS = 120_000;
-const ROOT = join(import.meta.dirname!, "../..");
-const SERVER = "store/server.ts";
 
 export type SideName = "Balsa" | "etcd";
 
@@ -27,13 +25,10 @@ export interface ServingMember {
   readonly pid: number;
 }
 
-/** Balsa as its users start it, by the task `store`. @param denoFlags for a profile */
-export function balsaSide(denoFlags: readonly string[] = []): Side {
-  const { tasks } = JSON.parse(Deno.readTextFileSync(join(ROOT, "deno.json")));
-  const [, run, ...words] = parseTask(tasks.store, ROOT, []).command;
-  const flags = words.filter((word) => word !== join(ROOT, SERVER));
-  const server = [join(ROOT, SERVER), "--log-level", "error"];
-  return { name: "Balsa", command: [Deno.execPath(), run, ...flags, ...denoFlags, ...server] };
+/** Balsa as its users start it, by the task `store`. */
+export function balsaSide(): Side {
+  const [deno, ...args] = startCommand(["--log-level", "error"], "store").command;
+  return { name: "Balsa", command: [deno, ...args] };
 }
 
 /** @param path of the etcd program */

@@ -4,7 +4,7 @@
  */
 import assert from "node:assert/strict";
 import { basename, dirname, join } from "node:path";
-import { PINNED_DENO } from "../../agents/machine/platform.ts";
+import { PINNED_DENO } from "../../store/base/deno/version.ts";
 import { BALSA_VERSION } from "../../agents/machine/version.ts";
 import { filesIn } from "../../agents/package/files.ts";
 import { hashFile, type Manifest } from "../../agents/operations/upgrade/release.ts";
@@ -150,9 +150,22 @@ systemTest(
 );
 
 systemTest("the README's first command works without a network", ["root", "npm"], async () => {
-  const words = ["npx", "-y", "deno@2.9.6", "task", "--quiet", "balsa", "version"];
+  const words = ["npx", "-y", `deno@${PINNED_DENO}`, "task", "--quiet", "balsa", "version"];
   // The first start fills the caches of npx and Deno.
   await run(words, projectRoot());
   const offline = await run(["timeout", "60", "unshare", "--net", ...words], projectRoot());
   assert(offline.endsWith(`\nDeno ${PINNED_DENO}\n`), offline);
 });
+
+systemTest(
+  "an older Deno stops, and names the command that starts the pinned one",
+  ["npm"],
+  async () => {
+    for (const task of ["up", "balsa", "store", "test"]) {
+      const words = ["npx", "-y", "deno@2.9.6", "task", task, "--help"];
+      const { stderr, success } = await attempt(words, projectRoot());
+      assert.equal(success, false, task);
+      assert(stderr.includes(`or run npx -y deno@${PINNED_DENO} task ${task}\n`), stderr);
+    }
+  },
+);

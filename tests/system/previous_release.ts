@@ -1,6 +1,5 @@
 /** The program of the previous release. */
 import { join } from "node:path";
-import { parseTask } from "../../agents/machine/start_command.ts";
 import { PREVIOUS_VERSION } from "../../agents/operations/upgrade/release.ts";
 import { run } from "../../agents/package/files.ts";
 import { projectRoot } from "../source_tree.ts";
@@ -21,7 +20,8 @@ export async function unpackPrevious(directory: string): Promise<PreviousRelease
   const archive = ["git", "archive", "--prefix=previous/", "-o", tarball, PREVIOUS_COMMIT];
   await run([...archive, ...paths], projectRoot());
   await run(["tar", "-xf", tarball], directory);
-  const { tasks } = JSON.parse(await Deno.readTextFile(join(sources, "deno.json")));
-  const { command, environment } = parseTask(tasks.balsa, sources, []);
+  // Each release has its own flags of Deno.
+  const { startCommand } = await import(join(sources, "agents/machine/start_command.ts"));
+  const { command, environment } = startCommand([]);
   return { command, env: environment, store: join(sources, "store/server.ts") };
 }

@@ -1,9 +1,4 @@
-/**
- * A UDP server socket. Deno's own sockets take half the CPU time of node:dgram's, but require
- * `--unstable-net`.
- */
-import { createSocket } from "node:dgram";
-import { paceDatagrams } from "../../../store/base/deno/paced_reads.ts";
+/** A UDP server socket. Deno's own sockets take half the CPU time of node:dgram's. */
 import { MESSAGE_BYTES, Pace } from "../../../store/base/deno/polling_turns.ts";
 
 /** Sends a response to the client; does nothing if the client has closed its socket. */
@@ -28,12 +23,10 @@ const LARGEST_BYTES = 65_535;
 
 /** Errors: rejects if it can't bind the port. */
 export function openDatagrams(options: DatagramOptions): Promise<Datagrams> {
-  return Deno.listenDatagram === undefined
-    ? openNodeSocket(options)
-    : Promise.resolve().then(() => openDenoSocket(options));
+  return Promise.try(openSocket, options);
 }
 
-function openDenoSocket({ address, isShared = false, port, received }: DatagramOptions): Datagrams {
+function openSocket({ address, isShared = false, port, received }: DatagramOptions): Datagrams {
   const socket = Deno.listenDatagram({
     hostname: address,
     port,
@@ -62,33 +55,6 @@ function openDenoSocket({ address, isShared = false, port, received }: DatagramO
     port: (socket.addr as Deno.NetAddr).port,
     close() {
       isClosed = true;
-      socket.close();
-    },
-  };
-}
-
-async function openNodeSocket(
-  { address, isShared, port, received }: DatagramOptions,
-): Promise<Datagrams> {
-  const socket = createSocket({
-    type: address.includes(":") ? "udp6" : "udp4",
-    reuseAddr: isShared,
-  });
-  await new Promise<void>((resolve, reject) => {
-    socket.once("error", reject);
-    socket.bind(port, address, () => {
-      socket.off("error", reject);
-      resolve();
-    });
-  });
-  socket.on("error", () => {});
-  paceDatagrams(socket).on("message", (message: Uint8Array, from) => {
-    received(message, from.address, (bytes) => socket.send(bytes, from.port, from.address));
-  });
-  return {
-    port: socket.address().port,
-    close() {
-      socket.removeAllListeners("message");
       socket.close();
     },
   };

@@ -1,6 +1,7 @@
 /** Tests of a node's usage, and of its resource metrics in upstream's format. */
 import assert from "node:assert/strict";
 import { join } from "node:path";
+import { startCommand } from "../../machine/start_command.ts";
 import { readMachineUsage, usageOf } from "./machine_usage.ts";
 import { formatResourceMetrics } from "./resource_metrics.ts";
 
@@ -11,9 +12,7 @@ Deno.test("a machine's usage is its busy CPU time and the memory that is not ava
 });
 
 Deno.test("a machine's usage can be read with the permissions of the task `up`", async () => {
-  const root = join(import.meta.dirname!, "../../..");
-  const { tasks } = JSON.parse(await Deno.readTextFile(join(root, "deno.json")));
-  const permissions = tasks.up.split(" ").filter((word: string) => word.startsWith("--allow-"));
+  const permissions = startCommand([]).command.filter((word) => word.startsWith("--allow-"));
   const module = join(import.meta.dirname!, "machine_usage.ts");
   const code =
     `import { readMachineUsage } from "${module}"; console.log(await readMachineUsage(7));`;

@@ -1,5 +1,5 @@
 /** PURE. The files of a pack that explain and start it. */
-import { NPX_DENO, PINNED_DENO } from "../../machine/platform.ts";
+import { PINNED_DENO } from "../../../store/base/deno/version.ts";
 import { formatProgram } from "../report/provenance_html.ts";
 import { indexesOf, type Manifest } from "./parts.ts";
 
@@ -19,8 +19,8 @@ exit code is 0 if nothing differs. \`--part 1/16\` repeats only a sixteenth of t
   return `# ${title}
 
 Runs: ${
-    indexesOf(manifest).length
-  } (workloads: ${workloads.length}, policies: ${policies.length}, seeds: ${seeds.length}).
+  indexesOf(manifest).length
+} (workloads: ${workloads.length}, policies: ${policies.length}, seeds: ${seeds.length}).
 Program: ${formatProgram(program)}.
 
 \`./balsa\` needs Linux or macOS with Deno ${program.deno}, or with Node, which then fetches Deno. Its first
@@ -66,11 +66,14 @@ source=$(dirname "$0")/source
 deno=deno
 case $(deno -v 2>/dev/null) in
   "deno ${denoVersion}" | "deno ${PINNED_DENO}") ;;
-  *) deno=$(npx -y deno@${NPX_DENO} task --quiet --config "$source/deno.json" deno) || exit ;;
+  *) deno=$(npx -y deno@${PINNED_DENO} eval --no-config 'console.log(Deno.execPath())') || exit ;;
 esac
-exec "$deno" run --quiet --no-config --import-map="$source/deno.json" \\
-  --lock="$source/agents/deno.lock" --frozen --unstable-lazy-dynamic-imports \\
-  --allow-all "$source/agents/main.ts" "$@"
+export DENO_TLS_CA_STORE="\${DENO_TLS_CA_STORE:-system,mozilla}"
+# Each line is one argument, also if a path has spaces.
+set -f
+IFS='
+'
+exec "$deno" $(/bin/sh "$source/agents/machine/deno_arguments" balsa) "$@"
 `;
 }
 
@@ -81,12 +84,11 @@ RUN apt-get update && apt-get install --yes --no-install-recommends python3
 
 /** The base image is Debian with Deno; it sets DENO_DIR, and builds run as root. */
 export function containerfileOf(needsPython: boolean): string {
-  return `FROM docker.io/denoland/deno:${NPX_DENO}
+  return `FROM docker.io/denoland/deno:${PINNED_DENO}
 ${needsPython ? INSTALL_PYTHON : ""}COPY . ${IMAGE_DIRECTORY}
 # One import downloads all packages of the lock file, so that pods need no network.
 RUN cd ${IMAGE_DIRECTORY}/source \\
-  && ln -s "$(deno task --quiet deno)" /usr/local/bin/deno \\
-  && /usr/local/bin/deno eval --quiet --no-config --import-map=deno.json --lock=agents/deno.lock --frozen \\
+  && deno eval --quiet --no-config --import-map=deno.json --lock=agents/deno.lock --frozen \\
     'import "yaml"' \\
   && chmod -R a+rX ${IMAGE_DIRECTORY} "$DENO_DIR"
 `;

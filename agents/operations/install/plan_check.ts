@@ -8,7 +8,7 @@ import {
   type Thresholds,
 } from "../../kubelet/pressure/thresholds.ts";
 import type { CheckResult } from "../../machine/check_result.ts";
-import { isAtLeast } from "../../machine/platform.ts";
+import { isAtLeast } from "../../../store/base/deno/version.ts";
 import type { ExpiringAuthority } from "./plan_expiry.ts";
 
 export interface MachineFacts {

@@ -4,7 +4,7 @@
  */
 import assert from "node:assert/strict";
 import { join } from "node:path";
-import { NPX_DENO } from "../../../agents/machine/platform.ts";
+import { PINNED_DENO } from "../../../store/base/deno/version.ts";
 import { installDebian } from "../../machine/guest/base_image.ts";
 import { ownNetwork } from "../../runner/own_network.ts";
 import { run } from "../../system/cluster.ts";
@@ -40,7 +40,7 @@ async function build(pack: string, root: string): Promise<void> {
   const text = await Deno.readTextFile(join(pack, "Containerfile"));
   for (const [, verb, rest] of text.replaceAll("\\\n", "").matchAll(/^(\w+) (.*)$/gm)) {
     if (verb === "FROM") {
-      assert.equal(rest, `docker.io/denoland/deno:${NPX_DENO}`);
+      assert.equal(rest, `docker.io/denoland/deno:${PINNED_DENO}`);
       await makeBase(root);
     } else if (verb === "COPY") {
       const [from, to] = rest.split(" ");
