@@ -143,7 +143,7 @@ function takeFirst(way: Way, selection: Selection): boolean | Problem {
   const { option, candidates, failure } = way;
   if (exceedsClaim(way, selection)) return false;
   for (let at = 0, left = way.count; left > 0; at++) {
-    if (at === failure?.at && selection.holdersOf(failure.unit).length === 0) {
+    if (at === failure?.at && !selection.isInUse(option, failure.unit)) {
       return failed(option, failure);
     }
     if (at === candidates.length) return false;

@@ -124,9 +124,8 @@ function hasRoom(one: DeviceRow, used: bigint): boolean {
   return one.capacities.every(({ amount }) => used <= amount);
 }
 
-function selects(world: World, alternative: Alternative, one: DeviceRow): boolean {
-  const part = partOf(alternative, one);
-  return part !== undefined && hasRoom(one, part + (world.parts.get(one.id) ?? 0n)) &&
+function selects(alternative: Alternative, one: DeviceRow): boolean {
+  return partOf(alternative, one) !== undefined &&
     alternative.selectors.every((selector) => byAttribute(one, selector) === true);
 }
 
@@ -139,7 +138,7 @@ function tolerates({ tolerations }: Alternative, { taints }: DeviceRow): boolean
 
 /** True if devices, given to the chosen alternatives, break no rule. */
 function isValid(world: World, chosen: readonly Chosen[], choice: Choice): boolean {
-  const holders = new Map<string, Set<number>>();
+  const holders = new Map<string, Chosen[]>();
   const parts = new Map(world.parts);
   const inUse = new Set([...world.taken, ...world.parts.keys()]);
   const used = world.devices.filter(({ id }) => inUse.has(id)).flatMap(({ consumes }) => consumes);
@@ -168,14 +167,13 @@ function isValid(world: World, chosen: readonly Chosen[], choice: Choice): boole
 function mayHold(
   { taken }: World,
   { id, claim, alternative }: Chosen & { readonly id: string },
-  holders: Map<string, Set<number>>,
+  holders: Map<string, Chosen[]>,
 ): boolean {
-  const known = holders.get(id);
-  if (alternative.adminAccess) {
-    if (known?.has(claim)) return false;
-  } else if ((known !== undefined && known.size > 0) || taken.has(id)) return false;
-  if (known === undefined) holders.set(id, new Set([claim]));
-  else known.add(claim);
+  const known = holders.get(id) ?? [];
+  if (known.some((holder) => holder.claim === claim)) return false;
+  const isTaken = taken.has(id) || known.some((holder) => !holder.alternative.adminAccess);
+  if (isTaken && !alternative.adminAccess) return false;
+  holders.set(id, [...known, { claim, alternative }]);
   return true;
 }
 
@@ -227,13 +225,14 @@ function firstSolution(
     );
   }
   for (const alternative of next.alternatives) {
-    const fitting = world.devices.filter((one) => selects(world, alternative, one));
+    const fitting = world.devices.filter((one) => selects(alternative, one));
     const count = alternative.mode === "All" ? fitting.length || 1 : alternative.count;
     for (const some of subsets(fitting, count)) {
-      const found = firstSolution(world, [...chosen, { claim: next.claim, alternative }], [
-        ...choice,
-        some,
-      ]);
+      const found = firstSolution(
+        world,
+        [...chosen, { claim: next.claim, alternative }],
+        [...choice, some],
+      );
       if (found !== null) return found;
     }
   }

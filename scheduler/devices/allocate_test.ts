@@ -5,7 +5,7 @@
 
 import assert from "node:assert/strict";
 import { NO_CONDITIONS } from "./device_row.ts";
-import type { Alternative, ClaimRow, ClassRow, SliceRow } from "./device_row.ts";
+import type { Alternative, ClaimRow, ClassRow, DeviceRow, SliceRow } from "./device_row.ts";
 import { DeviceLedger } from "./ledger.ts";
 import {
   ask,
@@ -165,6 +165,73 @@ Deno.test("a device that allows it is shared until its capacity is used up", () 
   assert.equal(tell(ledger, [claim("a", [all])]), "none");
   ledger.setClaim(held.key, null);
   assert.equal(tell(ledger, [claim("a", [all])]), "r:s0");
+});
+
+/** @returns a device with 10 units of memory, which claims can share */
+function sharedDevice(name: string): DeviceRow {
+  return device(name, { isShareable: true, capacities: [capacity("memory", 10n)] });
+}
+
+function askMemory(amount: bigint, more: Partial<Alternative> = {}): Alternative {
+  return ask("r", { capacities: new Map([["memory", amount]]), ...more });
+}
+
+/** A claim that was given a part of a device. */
+function sharing(name: string, amount: bigint): ClaimRow {
+  const { driver, pool } = device(name);
+  const share = new Map([["memory", amount]]);
+  const given = { request: "r", driver, pool, device: name, adminAccess: false, ...ALONE, share };
+  return claim(`held${amount}`, [askMemory(amount)], {
+    allocation: { devices: [given], terms: null },
+  });
+}
+
+Deno.test("a request for a negative capacity is an error, in every form", () => {
+  const ledger = ledgerOf([slice([sharedDevice("s0"), sharedDevice("s1")])]);
+  const error = /request r: checking capacity for device .*s0: capacity "memory": .* is negative$/;
+  const forms: readonly Partial<Alternative>[] = [
+    {},
+    { count: 2 },
+    { mode: "All" },
+    { adminAccess: true },
+  ];
+  for (const form of forms) {
+    assert.match(tell(ledger, [claim("a", [askMemory(-10n, form)])]), error);
+  }
+  assert.match(tell(ledger, [claim("a", [askMemory(5n)]), claim("b", [askMemory(-1n)])]), error);
+  assert.equal(tell(ledger, [claim("a", [askMemory(0n)])]), "r:s0");
+});
+
+Deno.test("a negative amount in a claim's status does not make its device larger", () => {
+  const negative = sharing("s0", -10n);
+  const ledger = ledgerOf([slice([sharedDevice("s0")])], [negative, sharing("s0", 6n)]);
+  const fitting = () => [4n, 5n].map((amount) => tell(ledger, [claim("a", [askMemory(amount)])]));
+  assert.deepEqual(fitting(), ["r:s0", "none"]);
+  ledger.setClaim(negative.key, null);
+  assert.deepEqual(fitting(), ["r:s0", "none"]);
+});
+
+Deno.test("a request for all devices waits until each shared one has room", () => {
+  const held = sharing("s0", 8n);
+  const ledger = ledgerOf([slice([sharedDevice("s0"), sharedDevice("s1")])], [held]);
+  const all = (amount: bigint) => [claim("a", [askMemory(amount, { mode: "All" })])];
+  assert.equal(tell(ledger, all(5n)), "none");
+  assert.equal(tell(ledger, all(2n)), "r:s0 r:s1");
+  ledger.setClaim(held.key, null);
+  assert.equal(tell(ledger, all(5n)), "r:s0 r:s1");
+});
+
+Deno.test("admin access leaves a device to the pod's other claims, but not to its own", () => {
+  const ledger = ledgerOf([slice([device("g0")])]);
+  const admin = ask("m", { adminAccess: true });
+  const plain = ask("r");
+  assert.equal(tell(ledger, [claim("a", [admin]), claim("b", [plain])]), "m:g0 | r:g0");
+  assert.equal(tell(ledger, [claim("a", [plain]), claim("b", [admin])]), "r:g0 | m:g0");
+  assert.equal(tell(ledger, [claim("a", [admin, plain])]), "none");
+  assert.equal(
+    tell(ledger, [claim("a", [admin]), claim("b", [plain]), claim("c", [plain])]),
+    "none",
+  );
 });
 
 Deno.test("shares of a partition consume its counters once", () => {

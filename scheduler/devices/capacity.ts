@@ -52,8 +52,14 @@ function isAllowed(taken: bigint, { usual, values, range }: CapacityRow): boolea
   return values.length === 0 || values.includes(taken);
 }
 
+/** @returns the name of a capacity with a negative amount, which would make its device larger */
+export function findNegative(consumption: Consumption): string | undefined {
+  for (const [name, amount] of consumption) if (amount < 0n) return name;
+  return undefined;
+}
+
 /**
- * @param asked capacity -> requested minimum, billionths
+ * @param requested capacity -> requested minimum, billionths
  * @returns the capacity that such a request consumes; null if it exceeds the device's
  */
 export function consumptionOf(
@@ -78,6 +84,11 @@ interface Shared {
   readonly taken: Map<string, bigint>;
 }
 
+/** A claim's status can have a negative amount, which must not make room for others. */
+function counted(amount: bigint): bigint {
+  return amount < 0n ? 0n : amount;
+}
+
 /** Parts that were taken of devices, by device. */
 export class Shares {
   readonly #byDevice = new Map<string, Shared>();
@@ -96,7 +107,7 @@ export class Shares {
     if (shared === undefined) this.#byDevice.set(id, shared = { parts: 0, taken: new Map() });
     shared.parts++;
     for (const [name, amount] of part) {
-      shared.taken.set(name, (shared.taken.get(name) ?? 0n) + amount);
+      shared.taken.set(name, (shared.taken.get(name) ?? 0n) + counted(amount));
     }
   }
 
@@ -107,6 +118,8 @@ export class Shares {
       this.#byDevice.delete(id);
       return;
     }
-    for (const [name, amount] of part) shared.taken.set(name, shared.taken.get(name)! - amount);
+    for (const [name, amount] of part) {
+      shared.taken.set(name, shared.taken.get(name)! - counted(amount));
+    }
   }
 }

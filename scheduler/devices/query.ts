@@ -104,7 +104,7 @@ export function shapeOf(claim: ClaimRow): string {
  */
 function twinsOf(requests: readonly Request[]): number[] {
   const options = requests.flat();
-  // With admin access, the order of requests decides whether they can have the same device.
+  // With admin access, the claims of two requests decide whether they can have the same device.
   if (options.some(({ alternative }) => alternative.adminAccess)) return requests.map(() => -1);
   const members = new Map<Rule, Option[]>();
   for (const option of options) {

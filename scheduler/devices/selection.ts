@@ -1,7 +1,7 @@
 /**
  * The devices that a search has chosen so far, and the rules for one more. A device consumes its
  * counters once, however many claims hold parts of it.
- * Source: constraints, partitionable devices and consumable capacity of Kubernetes v1.36.
+ * Source: constraints, partitionable devices and consumable capacity of Kubernetes v1.37.
  */
 
 import type { Unit } from "./pools.ts";
@@ -73,13 +73,24 @@ export class Selection {
     return true;
   }
 
-  isAvailable({ alternative, claim }: Option, candidate: Candidate): boolean {
+  isAvailable(option: Option, candidate: Candidate): boolean {
     const { unit } = candidate;
     if (this.isShared(unit)) return hasRoom(candidate, this.roomOf(unit));
-    for (const { option } of this.holdersOf(unit)) {
-      if (!alternative.adminAccess || option.claim === claim) return false;
-    }
+    if (this.isInUse(option, unit)) return false;
     return unit.uses.length === 0 || hasCounters(unit, this.countersOf(unit));
+  }
+
+  /**
+   * True if an earlier choice keeps a request from a device that can't be shared. Admin access and
+   * the requests of other claims don't exclude each other.
+   */
+  isInUse({ alternative, claim }: Option, unit: Unit): boolean {
+    if (unit.device.isShareable) return false;
+    for (const { option: holder } of this.holdersOf(unit)) {
+      if (holder.claim === claim) return true;
+      if (!alternative.adminAccess && !holder.alternative.adminAccess) return true;
+    }
+    return false;
   }
 
   add(option: Option, candidate: Candidate): void {

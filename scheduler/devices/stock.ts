@@ -3,7 +3,7 @@
  * to a request. A stock never changes, so a search can pause while devices are allocated.
  */
 
-import { consumptionOf, type Shares } from "./capacity.ts";
+import { consumptionOf, findNegative, type Shares } from "./capacity.ts";
 import type { Consumption, DeviceMatcher, DeviceRow, DeviceToleration } from "./device_row.ts";
 import type { PoolView, Unit } from "./pools.ts";
 import type { Option } from "./query.ts";
@@ -23,7 +23,7 @@ export interface Candidate {
   readonly consumption: Consumption;
 }
 
-/** A device on which a selector can't be evaluated. */
+/** A device on which a selector can't be evaluated, or a request's capacity is negative. */
 export interface Failure {
   readonly unit: Unit;
   readonly isOfClass: boolean;
@@ -33,7 +33,7 @@ export interface Failure {
 export interface Offer {
   /** The devices that the request can get, if it is the only one. */
   readonly candidates: readonly Candidate[];
-  /** How many a request for all devices means: also those that are tainted or in use. */
+  /** How many a request for all devices means: also those that are tainted, in use or full. */
   readonly all: number;
   /** The first one, with the number of candidates before it. */
   readonly failure: (Failure & { readonly at: number }) | null;
@@ -106,7 +106,14 @@ export class Stock {
         continue units;
       }
       const consumption = consumptionOf(option.alternative.capacities, unit.device.capacities);
-      if (consumption !== null) selected.push({ unit, consumption });
+      if (consumption === null) continue;
+      const negative = findNegative(consumption);
+      if (negative === undefined) selected.push({ unit, consumption });
+      else {
+        const text = `request ${option.alternative.name}: checking capacity for device ` +
+          `${unit.device.id}: capacity "${negative}": capacity value is negative`;
+        selected.push({ unit, isOfClass: false, text });
+      }
     }
     if (this.#selected.size >= MAX_FILTERS) this.#selected.clear();
     this.#selected.set(option.filter, selected);
@@ -125,9 +132,9 @@ export class Stock {
         if (isFree || mode === "All") failure ??= { ...one, at: candidates.length };
         continue;
       }
+      all++;
       const room = this.#rooms.get(unit);
       if (room !== undefined && !hasRoom(one, room)) continue;
-      all++;
       if (!isFree || keepsOff(unit.device, tolerations)) continue;
       if (room !== undefined || hasCounters(unit, this.counters)) candidates.push(one);
     }
