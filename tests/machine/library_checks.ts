@@ -5,6 +5,7 @@ import { freePort } from "../free_port.ts";
 import { projectRoot } from "../source_tree.ts";
 import { HOLLOW, startCluster, type StartWay } from "../system/cluster.ts";
 import { requireTool } from "../system/tools.ts";
+import { CLIENT_AT_SIZE, CLIENT_AT_SIZE_OUTPUT } from "./client_at_size.ts";
 
 /** All baselines on gangs, and the kernels for many nodes: code with newer standard functions. */
 const POLICIES = `
@@ -98,7 +99,10 @@ export async function checkLibraries(
     const cluster = await startCluster({ dataDir, port: freePort(), flags: HOLLOW, way });
     try {
       const env = { KUBECONFIG: cluster.kubeconfig };
-      for (const runtime of [node, deno]) await checkExample(runtime, client, env);
+      for (const runtime of [node, deno]) {
+        await checkExample(runtime, client, env);
+        assert.equal(await execute(runtime, CLIENT_AT_SIZE, env), CLIENT_AT_SIZE_OUTPUT);
+      }
     } finally {
       await cluster.stop();
     }

@@ -4,6 +4,7 @@
  */
 import type { Socket as DatagramSocket } from "node:dgram";
 import process from "node:process";
+import { IS_DENO } from "./is_deno.ts";
 import { MESSAGE_BYTES, Pace } from "./polling_turns.ts";
 
 const READER = Symbol("reader");
@@ -33,7 +34,7 @@ let isEnabled = false;
 
 /** Applies to all TCP sockets of this thread that start to read from now on, also those of clients. */
 export function enablePacedReads(): void {
-  if (isEnabled) return;
+  if (isEnabled || !IS_DENO) return;
   isEnabled = true;
   const { prototype } = (process as typeof process & Bindings).binding("tcp_wrap").TCP;
   const { readStart, readStop } = prototype;

@@ -5,6 +5,7 @@
  */
 import type { Socket } from "node:net";
 import { setImmediate } from "node:timers";
+import { IS_DENO } from "./is_deno.ts";
 
 interface Handle {
   onread(bytes: unknown): unknown;
@@ -41,7 +42,7 @@ export function readReusing(
   socket.on("data", ({ buffer, byteOffset, length }: Uint8Array) => {
     // With `Buffer` as a second class of bytes, V8 would compile the parsers for both.
     onRead(new Uint8Array(buffer, byteOffset, length));
-    if (isSwitching || length < busyBytes || !canReuse()) return;
+    if (!IS_DENO || isSwitching || length < busyBytes || !canReuse()) return;
     isSwitching = true;
     // Not during a read.
     setImmediate(() => {
