@@ -18,7 +18,7 @@ const SHORT_SEGMENTS = 2;
 
 export type SnapshotPolicy = Pick<
   StoreConfig,
-  "snapshotCount" | "snapshotLogBytes" | "segmentBytes" | "memoryLimitBytes" | "sharesValues"
+  "snapshotCount" | "snapshotLogBytes" | "segmentBytes" | "memoryLimitBytes"
 >;
 
 /** The log since the newest snapshot. */

@@ -75,22 +75,6 @@ Deno.test("watchers in the process share one copy of a new value, which retains 
   assert(buffers[0] === buffers[1] && buffers[0].byteLength < 3_032);
 });
 
-Deno.test("with `sharesValues`, readers get the member's own buffer, and updates stay deltas", async () => {
-  const options = { sharesValues: true, memoryLimitBytes: 0, snapshotCount: 2, segmentBytes: 1e6 };
-  await using first = await openValueMember(undefined, options);
-  await first.writeAll();
-  await until(() => first.messages.includes("snapshot written"));
-  await using member = await openValueMember(first.disk.crash(), options);
-  const before = member.disk.writtenBytes;
-  await member.writeAll();
-  assert(member.disk.writtenBytes - before < PODS * 300);
-  for (const { store } of [first, member]) {
-    const [a, b] = [await store.range(ALL_PODS), await store.range(ALL_PODS)];
-    assert(a.kind === "range" && b.kind === "range");
-    assert.equal(a.kvs[0].value.buffer, b.kvs[0].value.buffer);
-  }
-});
-
 Deno.test("steady updates continue on a disk with room for 3.5 times the data", async () => {
   await using member = await openValueMember(undefined, { memoryLimitBytes: 0 });
   for (let pod = 0; pod < PODS; pod++) await member.write(pod, 15_000);

@@ -32,6 +32,11 @@ export interface RangeRequest {
    * part of etcd's API, so remote stores and transactions return up to `limit` keys.
    */
   readonly pageBytes?: number;
+  /**
+   * True if the caller does not read `count`. At an earlier revision, counting takes a pass over all
+   * keys after the page. Like `pageBytes`, it is not part of etcd's API.
+   */
+  readonly omitsCount?: boolean;
   /** 0 = now. */
   readonly revision?: number;
   readonly sortOrder?: SortOrder;

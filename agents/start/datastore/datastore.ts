@@ -120,7 +120,7 @@ async function openOwn(config: DatastoreConfig, log: Log): Promise<Datastore> {
     snapshotLogBytes: budgets.logBytes,
     memoryLimitBytes: limitBytes,
     // The member of a group has a thread of its own.
-    sharesValues: config.group === null,
+    sharesThread: config.group === null,
     autoCompactionMode: "periodic",
     autoCompactionRetention: Math.min(retentionMillisOf(config), COMPACT_AFTER_MILLIS),
   } as const;

@@ -75,7 +75,7 @@ export function selectRange(kv: Kv, request: RangeRequest): RangeSelection | Sto
   } else if (request.countOnly === true) {
     found = { versions: [], count: countRange(kv, request.key, end, revision) };
   } else {
-    found = scan(kv, request.key, end, revision, cutsFirst ? limit + 1 : Infinity);
+    found = scan(kv, request, end, revision, cutsFirst ? limit + 1 : Infinity);
   }
   let { versions } = found;
   if (isFiltered) versions = filter(kv, request, versions);
@@ -88,7 +88,7 @@ export function selectRange(kv: Kv, request: RangeRequest): RangeSelection | Sto
 /** @returns versions up to a maximum, and the count of all. */
 function scan(
   kv: Kv,
-  key: Uint8Array,
+  { key, omitsCount }: RangeRequest,
   rangeEnd: Uint8Array,
   revision: number,
   maximum: number,
@@ -103,7 +103,7 @@ function scan(
     const version = kv.visible(id, revision);
     if (version !== 0) versions.push(version);
   }
-  if (revision >= kv.readRevision) return { versions, count: existing };
+  if (revision >= kv.readRevision || omitsCount) return { versions, count: existing };
   return { versions, count: versions.length + countVisible(kv, from, to, revision) };
 }
 
