@@ -92,6 +92,8 @@ export class Informer<T extends KubeObject = KubeObject> {
   #firstRejectionMillis: number | null = null;
   #rejectedMillis = 0;
   #whenSynced = Promise.withResolvers<void>();
+  /** Resolves at the start of the next watch; null while the copy follows the server. */
+  #nextWatch: PromiseWithResolvers<void> | null = Promise.withResolvers();
 
   constructor(options: InformerOptions<T>) {
     this.resource = options.resource;
@@ -131,6 +133,12 @@ export class Informer<T extends KubeObject = KubeObject> {
   /** Resolves with `hasSynced`. */
   whenSynced(): Promise<void> {
     return this.#whenSynced.promise;
+  }
+
+  /** Like `whenSynced`, but after a failure it waits until the copy follows the server again. */
+  async whenWatching(): Promise<void> {
+    await this.whenSynced();
+    if (!this.#isAbsent) await this.#nextWatch?.promise;
   }
 
   /**
@@ -180,6 +188,7 @@ export class Informer<T extends KubeObject = KubeObject> {
         this.#stopTimer?.();
         if (!(error instanceof ApiError)) throw error;
         if (this.#stopped) return;
+        this.#nextWatch ??= Promise.withResolvers();
         if (error.code === 401 || error.code === 403) {
           const nowMillis = this.#options.clock.nowMillis();
           this.#rejectedMillis = nowMillis - (this.#firstRejectionMillis ??= nowMillis);
@@ -245,6 +254,8 @@ export class Informer<T extends KubeObject = KubeObject> {
     });
     this.#stream = stream;
     this.#firstRejectionMillis = null;
+    this.#nextWatch?.resolve();
+    this.#nextWatch = null;
     if (this.#stopped) return stream.close();
     const initial: T[] | undefined = resume ? undefined : [];
     if (initial !== undefined) this.#closeIfStalled(stream, initial);

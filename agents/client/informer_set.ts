@@ -4,11 +4,14 @@ import type { Resource } from "../api/resource.ts";
 import type { ApiError } from "../api/status.ts";
 import type { Client } from "./client.ts";
 import type { Clock } from "../machine/clock.ts";
-import { Informer } from "./informer.ts";
+import type { Informer } from "./informer.ts";
+import { InformerPool, type InformerUse } from "./informer_pool.ts";
 
 export interface InformerSetOptions {
   readonly client: Client;
   readonly clock: Clock;
+  /** The informers that the component shares with others of its process. Default: none. */
+  readonly pool?: InformerPool | undefined;
   readonly watchList?: boolean;
   readonly pageSize?: number;
   readonly onFailure?: (resource: Resource, error: ApiError) => void;
@@ -29,37 +32,42 @@ const names = new WeakMap<Resource, string>();
 
 export class InformerSet {
   readonly #options: InformerSetOptions;
-  readonly #informers = new Map<string, Informer>();
+  readonly #uses = new Map<string, InformerUse>();
+  #pool: InformerPool;
   /** Results of `find`, which controllers call for every read. */
   readonly #found = new Map<Resource, Informer>();
   #started = false;
 
   constructor(options: InformerSetOptions) {
     this.#options = options;
+    this.#pool = options.pool ?? new InformerPool();
   }
 
   /** The informer of a resource, created by the first call; started immediately if the set runs. */
   of<T extends KubeObject>(resource: Resource): Informer<T> {
     const name = resourceName(resource);
-    let informer = this.#informers.get(name);
-    if (informer === undefined) {
-      const { onFailure, ...options } = this.#options;
-      informer = new Informer({
-        ...options,
+    let use = this.#uses.get(name);
+    if (use === undefined) {
+      const { client, clock, onFailure, pageSize, watchList } = this.#options;
+      use = this.#pool.take({
+        client,
+        clock,
         resource,
-        ...(onFailure && { onFailure: (error: ApiError) => onFailure(resource, error) }),
+        pageSize,
+        watchList,
+        onFailure: onFailure && ((error) => onFailure(resource, error)),
       });
-      this.#informers.set(name, informer);
-      if (this.#started) informer.start();
+      this.#uses.set(name, use);
+      if (this.#started) use.informer.start();
     }
-    return informer as unknown as Informer<T>;
+    return use.informer as unknown as Informer<T>;
   }
 
-  /** Stops the informer of a resource that is no longer served. */
+  /** Releases the informer of a resource that is no longer served. */
   drop(resource: Resource): void {
     const name = resourceName(resource);
-    this.#informers.get(name)?.stop();
-    this.#informers.delete(name);
+    this.#uses.get(name)?.release();
+    this.#uses.delete(name);
     this.#found.clear();
   }
 
@@ -67,26 +75,36 @@ export class InformerSet {
   find(resource: Resource): Informer | undefined {
     let informer = this.#found.get(resource);
     if (informer !== undefined) return informer;
-    informer = this.#informers.get(resourceName(resource));
+    informer = this.#uses.get(resourceName(resource))?.informer;
     if (informer !== undefined) this.#found.set(resource, informer);
     return informer;
   }
 
   all(): readonly Informer[] {
-    return [...this.#informers.values()];
+    return Array.from(this.#uses.values(), ({ informer }) => informer);
   }
 
   start(): void {
     this.#started = true;
-    for (const informer of this.#informers.values()) informer.start();
+    for (const informer of this.all()) informer.start();
   }
 
-  /** Resolves when each current informer has its first state. */
+  /**
+   * Resolves when each current informer has its first state. One that another component has started
+   * must also be watching: its state could otherwise lack the last writes of a former leader.
+   */
   async whenSynced(): Promise<void> {
-    await Promise.all(this.all().map((informer) => informer.whenSynced()));
+    const waits = Array.from(
+      this.#uses.values(),
+      ({ informer, isJoined }) => isJoined ? informer.whenWatching() : informer.whenSynced(),
+    );
+    await Promise.all(waits);
   }
 
   stop(): void {
-    for (const informer of this.#informers.values()) informer.stop();
+    for (const use of this.#uses.values()) use.release();
+    // Work that is still ending can request another informer, which nothing would release.
+    this.#started = false;
+    this.#pool = new InformerPool();
   }
 }

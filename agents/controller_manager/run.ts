@@ -8,6 +8,7 @@ import type { ResourceClaim } from "../api/schema/generated/resource_v1.ts";
 import type { ApiError } from "../api/status.ts";
 import type { Client } from "../client/client.ts";
 import type { Clock } from "../machine/clock.ts";
+import type { InformerPool } from "../client/informer_pool.ts";
 import { InformerSet } from "../client/informer_set.ts";
 import { certificateApprovingController } from "./certificates/plan_certificate_approval.ts";
 import { certificateCleaningController } from "./certificates/plan_certificate_cleaning.ts";
@@ -124,8 +125,10 @@ export interface ControllerManagerOptions {
   readonly clientOf?: (controller: string) => Client;
   readonly clock: Clock;
   readonly config?: ControllerManagerConfig;
-  /** Informers that other components of the process share; the manager starts and stops them. */
+  /** Replaces the manager's own set of informers; the manager starts and stops them. */
   readonly informers?: InformerSet;
+  /** The source of the manager's own set of informers, if other components share them. */
+  readonly pool?: InformerPool;
   /** Receives the actions of each plan, from verbosity 2. */
   readonly log?: Log;
   /** Called with failed actions and failed watches. */
@@ -216,6 +219,7 @@ export function runControllerManager(options: ControllerManagerOptions): Control
   const informers = options.informers ?? new InformerSet({
     client,
     clock,
+    pool: options.pool,
     ...(onFailure && {
       onFailure: (resource: Resource, error: ApiError) =>
         onFailure(`watch of ${resource.plural}`, error),
@@ -253,8 +257,11 @@ export function runControllerManager(options: ControllerManagerOptions): Control
   });
   return {
     ready,
-    metrics:
-      () => [...queueMetrics.lines(), ...jobMetrics.lines(), ...claimMetrics.lines(claims.list())],
+    metrics: () => [
+      ...queueMetrics.lines(),
+      ...jobMetrics.lines(),
+      ...claimMetrics.lines(claims.list()),
+    ],
     async stop() {
       stopped = true;
       informers.stop();

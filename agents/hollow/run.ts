@@ -10,7 +10,8 @@ import type { Pod } from "../api/types.ts";
 import { type Client, UNREAD } from "../client/client.ts";
 import { type Clock, within } from "../machine/clock.ts";
 import { EventRecorder } from "../runtime/events.ts";
-import { type Change, Informer } from "../client/informer.ts";
+import type { Change, Informer } from "../client/informer.ts";
+import { InformerPool } from "../client/informer_pool.ts";
 import { objectKey, parseObjectKey } from "../client/lister.ts";
 import { WorkQueue } from "../runtime/work_queue.ts";
 import { runWorkers } from "../runtime/workers.ts";
@@ -44,6 +45,8 @@ export interface HollowOptions {
   readonly clientOf?: (node: string) => Client;
   readonly clock: Clock;
   readonly config?: Partial<HollowConfig>;
+  /** The informers that the fleet shares with other components of its process. Default: none. */
+  readonly pool?: InformerPool;
   /** Receives the actions of each plan, from verbosity 2. */
   readonly log?: Log;
   /** Called with failed writes and watches; all are retried. */
@@ -105,6 +108,8 @@ class Fleet {
   readonly #startedMillis = new Map<string, number>();
   /** By namespace. */
   readonly #eventsWritten = new Map<string, Promise<void>>();
+  /** These functions remove the fleet's handlers, and release its informers. */
+  readonly #releases: (() => void)[];
   #stopWorkers: () => Promise<void> = () => Promise.resolve();
   #stopped = false;
 
@@ -156,20 +161,25 @@ class Fleet {
     };
     this.#stages = new StagePlayer({ ...player, resource: pods });
     this.#nodeStages = new StagePlayer({ ...player, resource: nodes });
-    this.#pods = new Informer<Pod>({
+    const pool = options.pool ?? new InformerPool();
+    const podUse = pool.take<Pod>({
       client,
       clock,
       resource: pods,
-      fieldSelector: "spec.nodeName!=",
-      indexes: { [BY_NODE]: (pod) => [pod.spec.nodeName ?? ""] },
+      // The fleet needs only bound pods, but the informer of the other components has all.
+      fieldSelector: options.pool === undefined ? "spec.nodeName!=" : undefined,
       onFailure: (error) => this.#onFailure("watch of pods", error),
     });
-    this.#nodeObjects = new Informer({
+    const nodeUse = pool.take({
       client,
       clock,
       resource: nodes,
       onFailure: (error) => this.#onFailure("watch of nodes", error),
     });
+    this.#pods = podUse.informer;
+    this.#pods.addIndex(BY_NODE, ({ spec }) => spec.nodeName ? [spec.nodeName] : []);
+    this.#nodeObjects = nodeUse.informer;
+    this.#releases = [podUse.release, nodeUse.release];
   }
 
   get names(): readonly string[] {
@@ -178,12 +188,13 @@ class Fleet {
 
   async start(): Promise<void> {
     this.#apply({ stages: [], usageRules: [] });
-    this.#pods.addHandler((changes) => this.#observe(changes));
+    this.#releases.push(this.#pods.addHandler((changes) => this.#observe(changes)));
     // A fleet without nodes has no use for pods until it adopts one.
     const hasNodes = this.names.length > 0;
     if (hasNodes) this.#pods.start();
     await Promise.all([this.#nodes.start(), this.#config.replacesKwok && this.#kwok.start()]);
-    this.#nodeObjects.addHandler((changes) => this.#observeNodes(changes));
+    if (this.#stopped) return;
+    this.#releases.push(this.#nodeObjects.addHandler((changes) => this.#observeNodes(changes)));
     this.#nodeObjects.start();
     if (hasNodes) await this.#pods.whenSynced();
     if (this.#stopped) return;
@@ -199,8 +210,7 @@ class Fleet {
     this.#stopped = true;
     this.#nodes.stop();
     this.#kwok.stop();
-    this.#pods.stop();
-    this.#nodeObjects.stop();
+    for (const release of this.#releases) release();
     this.#recorder.stop();
     await this.#stopWorkers();
   }
@@ -324,10 +334,15 @@ class Fleet {
             this.#startedMillis.set(pod.metadata.uid!, place.nowMillis);
             await this.#notify(node, pod);
           }
-          await node.client.patch(pods, { ...placeOf(pod), subresource: "status" }, {
-            type: "application/merge-patch+json",
-            body: { metadata: { uid: pod.metadata.uid }, status: action.status },
-          }, UNREAD);
+          await node.client.patch(
+            pods,
+            { ...placeOf(pod), subresource: "status" },
+            {
+              type: "application/merge-patch+json",
+              body: { metadata: { uid: pod.metadata.uid }, status: action.status },
+            },
+            UNREAD,
+          );
       }
       this.#queue.forget(key);
     } catch (thrown) {

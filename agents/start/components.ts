@@ -6,6 +6,7 @@ import { join } from "node:path";
 import type { UserInfo } from "../api/meta.ts";
 import { type ApiServer, signLegacyToken } from "../apiserver/mod.ts";
 import type { Client } from "../client/client.ts";
+import type { InformerPool } from "../client/informer_pool.ts";
 import { systemClock } from "../machine/clock.ts";
 import type { CloudFlags } from "../flags/cloud_flags.ts";
 import { signingBy } from "../controller_manager/certificates/plan_certificate_signing.ts";
@@ -45,6 +46,7 @@ export interface ComponentDeps {
   readonly url: string;
   readonly clientOf: (component: string) => Client;
   readonly clientAs: (user: UserInfo) => Client;
+  readonly informerPool: InformerPool;
   readonly log: Log;
 }
 
@@ -89,7 +91,7 @@ export const COMPONENTS: readonly Component[] = [
 ];
 
 async function startControllers(
-  { api, clientAs, clientOf, config, isCallingWebhook, log, url }: ComponentDeps,
+  { api, clientAs, clientOf, config, informerPool, isCallingWebhook, log, url }: ComponentDeps,
 ): Promise<RunningComponent> {
   const caPem = api.pki.ca.certificate;
   const { controllers } = config;
@@ -97,6 +99,7 @@ async function startControllers(
   await recordSetup(client, config.dataDir);
   const manager = runControllerManager({
     client,
+    pool: informerPool,
     clientOf: (controller) => clientAs(controllerUser(controller)),
     clock: systemClock,
     config: {
@@ -151,10 +154,12 @@ function describeControllers(controllers: readonly string[]): string {
 }
 
 async function startScheduler(
-  { clientOf, log, scheduler: { config, document, extenders, policy } }: ComponentDeps,
+  { clientOf, informerPool, log, scheduler: { config, document, extenders, policy } }:
+    ComponentDeps,
 ): Promise<RunningComponent> {
   const running = await runKubeScheduler({
     client: clientOf("kube-scheduler"),
+    pool: informerPool,
     clock: systemClock,
     config,
     document,

@@ -4,6 +4,7 @@ import { accountUser, programUser } from "../api/component_users.ts";
 import type { UserInfo } from "../api/meta.ts";
 import type { Client } from "../client/client.ts";
 import { createInProcessClient } from "../client/in_process.ts";
+import { InformerPool } from "../client/informer_pool.ts";
 import { systemClock } from "../machine/clock.ts";
 import { markRunning } from "../machine/turns/watchdog.ts";
 import { countRequests } from "../runtime/serving/client_metrics.ts";
@@ -98,6 +99,7 @@ export async function startApiServer(
     ...{ api, onAuthority, onRenewal },
     ...clientsOf(server),
     ...{ datastore, health, componentMetrics, kubelets, log, apiUrl: url, clock: systemClock },
+    informerPool: new InformerPool(),
     access: () => ({ server: url, ca: api.pki.ca.certificate, client: api.pki.admin }),
     addMetrics: (lines) => void metrics.push(lines),
     pki: () => api.pki,

@@ -6,6 +6,7 @@ import { LOCAL_NODE } from "../../api/kinds/pod/local_programs.ts";
 import type { KubeObject, UserInfo } from "../../api/meta.ts";
 import { nodes as nodeResource } from "../../api/resources.ts";
 import type { Client } from "../../client/client.ts";
+import type { InformerPool } from "../../client/informer_pool.ts";
 import type { Clock } from "../../machine/clock.ts";
 import type { HollowNodesConfig } from "../../flags/hollow_flags.ts";
 import type { RuntimeChoice } from "../../flags/up_flags.ts";
@@ -36,6 +37,8 @@ export interface NodesConfig extends MachineConfig {
 export interface NodesContext extends MachineContext {
   readonly kubelets: KubeletDirectory;
   readonly clientAs: (user: UserInfo) => Client;
+  /** The informers that the components of this process share. */
+  readonly informerPool: InformerPool;
 }
 
 export interface RunningNodes {
@@ -174,6 +177,7 @@ async function startHollow(
   const rejected = Promise.withResolvers<void>();
   const fleet = runHollowNodes({
     client: clientOf("hollow-nodes"),
+    pool: context.informerPool,
     clientOf: (node) => clientAs(nodeUser(node, { isSimulated: true })),
     clock,
     config,

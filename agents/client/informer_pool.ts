@@ -1,0 +1,71 @@
+/**
+ * The informers that the components of one process share, so that each object is indexed once. An
+ * informer runs while any component uses it, so the components can stop and start singly.
+ */
+import type { KubeObject } from "../api/meta.ts";
+import { apiVersionOf } from "../api/resource_names.ts";
+import { Informer, type InformerOptions } from "./informer.ts";
+
+/** One component's use of an informer. */
+export interface InformerUse<T extends KubeObject = KubeObject> {
+  readonly informer: Informer<T>;
+  /** True if another component was already using the informer. */
+  readonly isJoined: boolean;
+  /** Stops the informer, unless other components use it. The caller removes its own handlers. */
+  release(): void;
+}
+
+/** Indexes are added to the informer afterwards. Equal names must mean equal functions. */
+type SharedOptions = Omit<InformerOptions, "indexes">;
+
+interface Shared {
+  readonly informer: Informer;
+  /** The options of each component that uses it, oldest first. */
+  readonly users: Set<SharedOptions>;
+}
+
+export class InformerPool {
+  readonly #shared = new Map<string, Shared>();
+
+  /** The informer uses the client of the first component that takes it. The caller starts it. */
+  take<T extends KubeObject>(options: SharedOptions): InformerUse<T> {
+    const key = keyOf(options);
+    const shared = this.#shared.get(key) ?? create(options);
+    this.#shared.set(key, shared);
+    const { informer, users } = shared;
+    const user = { ...options };
+    users.add(user);
+    return {
+      informer: informer as unknown as Informer<T>,
+      isJoined: users.size > 1,
+      release: () => {
+        if (!users.delete(user) || users.size > 0) return;
+        informer.stop();
+        this.#shared.delete(key);
+      },
+    };
+  }
+}
+
+/** A failure is reported once, by the oldest user that reports any. */
+function create(options: SharedOptions): Shared {
+  const users = new Set<SharedOptions>();
+  const informer = new Informer({
+    ...options,
+    onFailure(error) {
+      const reporter = users.values().find(({ onFailure }) => onFailure !== undefined);
+      reporter?.onFailure?.(error);
+    },
+  });
+  return { informer, users };
+}
+
+function keyOf({ resource, namespace, labelSelector, fieldSelector }: SharedOptions): string {
+  return JSON.stringify([
+    apiVersionOf(resource),
+    resource.plural,
+    namespace,
+    labelSelector,
+    fieldSelector,
+  ]);
+}
