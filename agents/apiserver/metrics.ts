@@ -15,11 +15,12 @@ export function createMetrics(
       formatMetric({ name, type: "gauge", help }, samples);
     const each = (
       labelsOf: (group: string, resource: string) => Readonly<Record<string, string>>,
-      value: (cache: ResourceCache) => number,
+      value: (counts: Pick<ResourceCache, "size" | "watcherCount">) => number,
     ) =>
-      Array.from(deps.watchCache.caches, (cache) => {
-        const { group, resource } = groupResourceOfKey(cache.prefix)!;
-        return { labels: formatLabels(labelsOf(group, resource)), value: value(cache) };
+      Array.from(deps.watchCache.caches, ({ prefix }) => {
+        const { group, resource } = groupResourceOfKey(prefix)!;
+        const counts = deps.watchCache.countsOf(prefix);
+        return { labels: formatLabels(labelsOf(group, resource)), value: value(counts) };
       });
     const one = (value: number) => [{ labels: "", value }];
     const lines = [

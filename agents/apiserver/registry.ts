@@ -2,6 +2,7 @@
  * Maps objects to keys of the store, and its revisions to resourceVersions.
  * Source: upstream's storage layout (default_storage_factory_builder.go, v1.36).
  */
+import { shortLived } from "../../store/base/short_lived.ts";
 import type { KubeObject } from "../api/meta.ts";
 import { deepFreeze } from "../api/json_values.ts";
 import type { Resource } from "../api/resource.ts";
@@ -11,6 +12,9 @@ import { encodeUtf8 } from "../api/text/utf8.ts";
 import { isEncrypted, REGISTRY_ROOT } from "./store_keys.ts";
 
 export { decodeKey, encodeKey, isEncrypted, REGISTRY_ROOT } from "./store_keys.ts";
+
+/** The key prefix of Events, which are read from the store instead of a cache. */
+export const EVENTS_PREFIX = `${REGISTRY_ROOT}events/`;
 
 /** Plurals that differ from their names in the store. */
 const SPECIAL_PREFIXES: Readonly<Record<string, string>> = {
@@ -149,7 +153,7 @@ export function spliceResourceVersion(value: Uint8Array, revision: number): Uint
   if (at < 0) return null;
   const isEmpty = value[at] === CLOSE_BRACE;
   const member = `"resourceVersion":"${formatResourceVersion(revision)}"${isEmpty ? "" : ","}`;
-  const out = new Uint8Array(value.length + member.length);
+  const out = shortLived(value.length + member.length);
   out.set(value.subarray(0, at));
   for (let i = 0; i < member.length; i++) out[at + i] = member.charCodeAt(i);
   out.set(value.subarray(at), at + member.length);

@@ -69,7 +69,7 @@ Deno.test("a watch whose reader waits receives a batch of any size", async () =>
   }
 });
 
-Deno.test("shedding frees history, slow watches and encoded objects, and retains the state", () => {
+Deno.test("shedding frees history and slow watches, and retains the state", () => {
   const { cache, canResume, put, watch } = open(64_000_000);
   const slow = watch();
   put(50, 100_000);
@@ -79,6 +79,6 @@ Deno.test("shedding frees history, slow watches and encoded objects, and retains
   cache.shed();
   assert.deepEqual([slow.isClosed, reading.isClosed], [true, false]);
   assert.deepEqual([canResume(2), canResume(3)], [true, false]);
-  assert.ok(stored.object === object && stored.json !== json);
+  assert.ok(stored.object === object);
   assert.deepEqual(stored.json, json);
 });

@@ -50,6 +50,7 @@ export class ChangeRing {
 
   /** Deletes all changes; those up to `floor` are no longer available. */
   reset(floor: number): void {
+    for (const change of this.#slots) change?.event.stored.settle();
     this.#slots = [];
     this.#start = 0;
     this.#bytes = 0;
@@ -94,8 +95,7 @@ export class ChangeRing {
 
   #deleteOldest(): void {
     const oldest = this.#at(0);
-    // Its watch events were sent long ago. An object that is read again gets a new encoding.
-    oldest.event.stored.releaseJson();
+    oldest.event.stored.settle();
     this.#floor = oldest.revision;
     this.#bytes -= sizeOf(oldest);
     this.#slots[this.#start++] = undefined;

@@ -9,7 +9,9 @@ import { isObject } from "../../api/patch/merge_patch.ts";
 import type { Json } from "../../api/patch/outcome.ts";
 import { JsonText } from "../../api/schema/json_encode.ts";
 import { decodeMessage, PLAIN } from "../../api/schema/protobuf.ts";
+import { EncodedField } from "../../api/schema/protobuf_encode.ts";
 import { checkDecoded } from "../../api/schema/strict.ts";
+import { latin1Of } from "../../machine/latin1.ts";
 import { formatResourceVersion } from "../registry.ts";
 
 const OBJECT_META = "io.k8s.apimachinery.pkg.apis.meta.v1.ObjectMeta";
@@ -26,6 +28,11 @@ interface Source {
   readonly bytes: Uint8Array;
   entries: readonly ManagedFieldsEntry[] | null;
 }
+
+/** With these limits, the table of recent sources retains at most 8 MiB. */
+const MAX_SHARED_BYTES = 8 * 1024;
+const MAX_RECENT_SOURCES = 512;
+const recentSources = new Map<string, Source>();
 
 type Lean = ObjectMeta & { readonly [SOURCE]?: Source };
 
@@ -50,7 +57,36 @@ export function leanMetadata(
   bytes: Uint8Array,
   revision: number,
 ): ObjectMeta {
-  return withSource(metadata, { bytes, entries: null }, revision);
+  return withSource(metadata, sourceOf(bytes), revision);
+}
+
+/**
+ * Objects that were written together, such as the pods of a ReplicaSet, have equal managed fields.
+ * The copy is needed in any case, because a view would retain the bytes of the whole object.
+ */
+function sourceOf(bytes: Uint8Array): Source {
+  const isShared = bytes[0] === MANAGED_FIELDS_TAG && bytes.length <= MAX_SHARED_BYTES;
+  if (!isShared) return { bytes, entries: null };
+  const key = latin1Of(bytes);
+  let source = recentSources.get(key);
+  if (source === undefined) {
+    if (recentSources.size === MAX_RECENT_SOURCES) recentSources.clear();
+    source = { bytes: new Uint8Array(bytes), entries: null };
+    recentSources.set(key, source);
+  }
+  return source;
+}
+
+/** A copy of the metadata without its resourceVersion; no tree of managed fields is built for it. */
+export function metadataForProtobuf(metadata: Lean): object {
+  const source = metadata[SOURCE];
+  if (source?.bytes[0] !== MANAGED_FIELDS_TAG) return { ...metadata, resourceVersion: undefined };
+  const bare: Record<string, unknown> = { managedFields: new EncodedField(source.bytes) };
+  for (const name in metadata) {
+    if (name === "managedFields" || name === "resourceVersion") continue;
+    bare[name] = metadata[name as keyof ObjectMeta];
+  }
+  return bare;
 }
 
 /** Frozen metadata with another resourceVersion. */

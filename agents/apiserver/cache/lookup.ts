@@ -2,7 +2,7 @@
 import type { CallTarget } from "../../api/call.ts";
 import type { KubeObject, ObjectMeta } from "../../api/meta.ts";
 import type { Resource } from "../../api/resource.ts";
-import { storageKey, storagePrefix } from "../registry.ts";
+import { EVENTS_PREFIX, storageKey, storagePrefix } from "../registry.ts";
 import type { WatchCache } from "./watch_cache.ts";
 import type { ResourceCache } from "./resource_cache.ts";
 
@@ -16,6 +16,11 @@ export function prefixOf(resource: Resource): string {
     prefixes.set(resource, prefix);
   }
   return prefix;
+}
+
+/** False for Events: their cache is always empty, and readers have to use the store. */
+export function isCached(resource: Resource): boolean {
+  return prefixOf(resource) !== EVENTS_PREFIX;
 }
 
 /** The object as the watch cache has it now. */

@@ -3,23 +3,16 @@
  * writers.
  */
 import assert from "node:assert/strict";
-import {
-  apiTest,
-  HandClock,
-  type TestResponse,
-  watchCode,
-} from "../../../tests/fakes/api_server.ts";
+import { apiTest, HandClock, podNamed, watchCode } from "../../../tests/fakes/api_server.ts";
 import { MemoryStore } from "../../../tests/fakes/memory_store.ts";
 import type { WatchHandle, WatchNotice, WatchRequest } from "../../../store/mod.ts";
 import { encodeKey } from "../registry.ts";
 import { encodeUtf8 } from "../../api/text/utf8.ts";
 import { collectGarbage } from "../../machine/collect_garbage.ts";
-import { StoredObject } from "./stored_object.ts";
 import { WatchCache } from "./watch_cache.ts";
 
 const MAPS = "/api/v1/namespaces/default/configmaps";
 const LARGE_BYTES = 256 * 1024;
-const MESSAGE = "a".repeat(1024);
 
 apiTest("watch cache: drops old versions of large objects after two minutes", async (api) => {
   const write = async (name: string, value: string): Promise<string> => {
@@ -63,41 +56,37 @@ apiTest("watch cache: equal large objects take as much memory as after a restart
   assert(copies > 20, `40 objects have ${copies} copies of their data`);
 });
 
-function bytesOf({ response: { body } }: TestResponse): Uint8Array {
-  assert(body.kind === "bytes");
-  return body.bytes;
-}
-
-apiTest("watch cache: an object without watches retains only its stored bytes", async (api) => {
-  const path = `${MAPS}/a`;
-  await api.ask("POST", MAPS, { metadata: { name: "a" }, data: { key: "value" } });
-  const before = await api.ask("GET", path);
-  assert.equal(bytesOf(await api.ask("GET", path)), bytesOf(before), "encoded once");
-  api.clock.advance(60_000);
-  const after = await api.ask("GET", path);
-  assert.notEqual(bytesOf(after), bytesOf(before));
-  assert.equal(after.text, before.text);
-  const watch = await api.ask("GET", `${MAPS}?watch=true`);
-  assert.equal(watch.status, 200);
-  await api.ask("PUT", path, { metadata: { name: "a" }, data: { key: "other" } });
-  const watched = await api.ask("GET", path);
-  api.clock.advance(60_000);
-  assert.equal(bytesOf(await api.ask("GET", path)), bytesOf(watched));
-});
-
-apiTest("watch cache: Events are decoded for a minute after each read", async (api) => {
-  const events = "/api/v1/namespaces/default/events";
-  const involvedObject = { kind: "Pod", namespace: "default", name: "a" };
-  await api.ask("POST", events, { metadata: { name: "a" }, involvedObject });
-  const read = async () => bytesOf(await api.ask("GET", `${events}/a`));
-  assert.equal((await api.ask("GET", `${events}?watch=true`)).status, 200);
-  for (let minute = 0; minute < 3; minute++) {
-    const bytes = await read();
-    assert.equal(await read(), bytes);
-    api.clock.advance(60_000);
-    assert.notEqual(await read(), bytes);
-  }
-});
+apiTest(
+  "watch cache: settled pods share their equal values, and reads add nothing",
+  async (api) => {
+    const pods = "/api/v1/namespaces/default/pods";
+    const count = 1_000;
+    const watch = await api.ask("GET", `${pods}?watch=true&labelSelector=none`);
+    assert.equal(watch.status, 200);
+    const liveBytes = () => {
+      collectGarbage("last-resort");
+      collectGarbage("last-resort");
+      const { external, heapUsed } = Deno.memoryUsage();
+      return external + heapUsed;
+    };
+    const addAndRead = async (first: number) => {
+      for (let at = first; at < first + count; at++) {
+        await api.ask("POST", pods, podNamed(`p${at}`));
+      }
+      for (const accept of ["application/json", "application/vnd.kubernetes.protobuf"]) {
+        assert.equal((await api.ask("GET", pods, undefined, { headers: { accept } })).status, 200);
+      }
+    };
+    await addAndRead(0);
+    const before = liveBytes();
+    await addAndRead(count);
+    await addAndRead(2 * count);
+    // The store of this test has each value in memory.
+    const bytes = (liveBytes() - before) / (2 * count);
+    assert(bytes < 3_000, `${bytes} bytes per pod`);
+  },
+  { watchHistory: 16 },
+);
 
 /** Returns values like the real store: as views of buffers that contain many of them. */
 class ViewingStore extends MemoryStore {
@@ -140,74 +129,6 @@ Deno.test("watch cache: an object written by another server retains only its own
   assert.deepEqual(stored.value, value);
   assert.equal(stored.value.buffer.byteLength, value.length);
   cache.close();
-});
-
-Deno.test("watch cache: Events are compressed, also those of other servers", async () => {
-  const store = new MemoryStore();
-  const watchCache = await startCache(store);
-  const cache = watchCache.cache("/registry/events/");
-  const values: Uint8Array[] = [];
-  const keyOf = (at: number) => `/registry/events/default/${at}`;
-  for (let at = 0; at < 100; at++) {
-    const key = keyOf(at);
-    const keyBytes = encodeKey(key);
-    const draft = {
-      kind: "Event",
-      apiVersion: "v1",
-      metadata: { name: `${at}` },
-      message: MESSAGE,
-    };
-    const value = encodeUtf8(JSON.stringify(draft));
-    values.push(value);
-    const put = { value, layout: null, draft, stored: null };
-    const isOwn = at % 2 === 0;
-    if (isOwn) watchCache.writes.add({ key, keyBytes, cache, put, isNotified: false });
-    await store.put({ kind: "put", key: keyBytes, value });
-  }
-  assert(await watchCache.waitFresh());
-  const first = cache.get(keyOf(0))!;
-  assert.notEqual(first.packed!.block.plain, null);
-  cache.trimHistory();
-  assert.equal(first.packed!.block.plain, null);
-  assert.deepEqual(values.map((_, at) => cache.get(keyOf(at))!.value), values);
-  const again = cache.get(keyOf(0))!;
-  assert.notEqual(again, first);
-  assert.deepEqual([again.revision, again.json], [first.revision, first.json]);
-
-  const reader = cache.read(cache.prefix);
-  await store.put({ kind: "put", key: encodeKey(keyOf(0)), value: values[1] });
-  assert(await watchCache.waitFresh());
-  cache.delete(keyOf(1), store.revision + 1);
-  cache.trimHistory();
-  assert.deepEqual(cache.get(keyOf(0))!.value, values[1]);
-  assert.equal(cache.get(keyOf(0))!.revision, store.revision);
-  assert.deepEqual([cache.get(keyOf(1)), cache.size], [undefined, 99]);
-  assert.deepEqual(reader.take(2).map(({ value }) => value), values.slice(0, 2));
-  watchCache.close();
-});
-
-Deno.test("watch cache: only the last Events of a burst stay decoded", async () => {
-  const watchCache = await startCache(new MemoryStore());
-  const cache = watchCache.cache("/registry/events/");
-  let held: Uint8Array | undefined;
-  const written = Array.from({ length: 3_000 }, (_, at) => {
-    const draft = {
-      kind: "Event",
-      apiVersion: "v1",
-      metadata: { name: `${at}` },
-      message: MESSAGE,
-    };
-    const value = cache.pack(encodeUtf8(JSON.stringify(draft)), 10 + at);
-    const stored = new StoredObject(`${cache.prefix}default/${at}`, value, 10 + at, draft);
-    cache.put(stored);
-    held ??= stored.value;
-    return stored;
-  });
-  assert.equal(written.filter(({ draft }) => draft !== null).length, 2_048);
-  assert.equal(written[0].packed!.block.plain, null);
-  assert.deepEqual(held, written[0].value, "later Events reuse the memory of its block");
-  written.forEach(({ key }, at) => assert.equal(cache.get(key)!.object.metadata.name, `${at}`));
-  watchCache.close();
 });
 
 Deno.test("watch cache: old versions of a watched object retain only their stored bytes", async () => {

@@ -4,15 +4,14 @@
  */
 import { Buffer } from "node:buffer";
 import type { KubeObject } from "../../api/meta.ts";
-import type { ResourceCache } from "./resource_cache.ts";
 import type { StoredObject } from "./stored_object.ts";
 
 /** A put, or a deletion. */
 export interface OwnWrite {
   readonly key: string;
   readonly keyBytes: Uint8Array;
-  /** The cache of the object's resource. */
-  readonly cache: ResourceCache;
+  /** The key prefix of the object's resource. */
+  readonly prefix: string;
   /** null for a deletion. */
   readonly put: WrittenDraft | null;
   /** True if the store has reported it. */

@@ -3,20 +3,13 @@ import assert from "node:assert/strict";
 import fc from "fast-check";
 import { encodeKey } from "../registry.ts";
 import { type OwnWrite, OwnWrites } from "./own_writes.ts";
-import { ResourceCache } from "./resource_cache.ts";
 
-const cache = new ResourceCache({
-  prefix: "/p/",
-  ringCapacity: 1,
-  watcherCapacity: 1,
-  revision: 1,
-});
 const draft = { kind: "Pod", apiVersion: "v1", metadata: {} };
 
 function write(key: string, bytes: readonly number[] | null): OwnWrite {
   const value = Uint8Array.from(bytes ?? []);
   const put = bytes === null ? null : { value, layout: null, draft, stored: null };
-  return { key, keyBytes: encodeKey(key), cache, put, isNotified: false };
+  return { key, keyBytes: encodeKey(key), prefix: "/p/", put, isNotified: false };
 }
 
 /** Searches like an event of the store does: with the same bytes in another buffer. */

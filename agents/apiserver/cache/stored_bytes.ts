@@ -3,6 +3,7 @@
  * that a response can insert it.
  */
 import { ProtoReader } from "../../../store/base/protobuf.ts";
+import { copyShortLived } from "../../../store/base/short_lived.ts";
 import type { KubeObject, ObjectMeta } from "../../api/meta.ts";
 import { setOwn } from "../../api/patch/merge_patch.ts";
 import type { Resource } from "../../api/resource.ts";
@@ -13,7 +14,7 @@ import { encodeObject, offsetOf } from "../../api/schema/protobuf_encode.ts";
 import { envelopeVersionOf } from "../../api/stored_versions.ts";
 import { JsonWriter } from "../../api/schema/json_encode.ts";
 import { UNNAMED_GROUPS } from "../registry.ts";
-import { entriesForJson } from "./lean_metadata.ts";
+import { entriesForJson, metadataForProtobuf } from "./lean_metadata.ts";
 
 /** A frozen object, and its protobuf without the resourceVersion. */
 export interface StoredVersion {
@@ -44,12 +45,12 @@ export function encodeStored(
   return encodeObject(fullName, { ...written, apiVersion });
 }
 
-/** The envelope of a built-in object, with an empty resourceVersion. */
+/** @returns the `shortLived` envelope of a built-in object, with an empty resourceVersion */
 export function encodeProtobuf(object: KubeObject, before?: StoredVersion): Uint8Array {
   const { apiVersion = "", kind = "", metadata } = object;
   const bare = metadata.resourceVersion === undefined
     ? object
-    : { ...object, metadata: { ...metadata, resourceVersion: undefined } };
+    : { ...object, metadata: metadataForProtobuf(metadata) };
   const { fullName } = typeOfKind(apiVersion, kind)!;
   if (before?.object.apiVersion !== apiVersion) return encodeObject(fullName, bare);
   const { value: bytes } = before;
@@ -103,7 +104,7 @@ function isAtField(number: number): boolean {
 const KEPT_BYTES = 1024 * 1024;
 let jsonWriter = new JsonWriter(16 * 1024);
 
-/** JSON that starts with kind, apiVersion and metadata, and ends with the status. */
+/** @returns `shortLived` JSON that starts with kind, apiVersion and metadata, and ends with the status */
 export function encodeJson(object: KubeObject, resourceVersion?: string): Uint8Array {
   const { kind, apiVersion, metadata: given, status } = object;
   const metadata: Record<string, unknown> = { resourceVersion };
@@ -119,7 +120,7 @@ export function encodeJson(object: KubeObject, resourceVersion?: string): Uint8A
   // An error must not leave bytes for the next call.
   jsonWriter.take();
   jsonWriter.value(ordered);
-  const bytes = jsonWriter.take().slice();
+  const bytes = copyShortLived(jsonWriter.take());
   if (bytes.length > KEPT_BYTES) jsonWriter = new JsonWriter(16 * 1024);
   return bytes;
 }

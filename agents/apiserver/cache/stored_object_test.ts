@@ -1,4 +1,5 @@
 import assert from "node:assert/strict";
+import { forgetLargeEncodings } from "./large_encodings.ts";
 import { encodeStored } from "./stored_bytes.ts";
 import { LARGE_BYTES, StoredObject } from "./stored_object.ts";
 
@@ -24,12 +25,44 @@ Deno.test("a replaced version has the same bytes and object, also after its rele
   }
 });
 
-Deno.test("a replaced version keeps the bytes whose length a list has counted", () => {
-  const stored = written(2000);
-  const { value } = stored;
-  stored.itemBytes = value.length;
-  stored.supersede();
+Deno.test("a settled version has its bytes until it is decoded, and then only its object", () => {
+  const { key, value } = written(10);
+  const stored = new StoredObject(key, value, 7);
+  stored.settle();
   assert(stored.value === value);
+  const { object } = stored;
+  assert(stored.value !== value);
+  assert.deepEqual(stored.protobuf, value);
+  assert.deepEqual(stored.at(8).protobuf, value);
+  stored.release();
+  assert(stored.object === object);
+});
+
+Deno.test("decoded objects share equal managed fields, and retain none of their own bytes", () => {
+  const managedFields = [{ manager: "m", operation: "Update", fieldsV1: { "f:data": {} } }];
+  const [first, second] = ["a", "b"].map((name) => {
+    const metadata = { namespace: "default", name, managedFields };
+    const value = encodeStored({ apiVersion: "v1", kind: "ConfigMap", metadata }, true).slice();
+    const stored = new StoredObject(`/registry/configmaps/default/${name}`, value, 7);
+    const original = value.slice();
+    stored.settle();
+    const { object } = stored;
+    value.fill(0);
+    assert.deepEqual(stored.protobuf, original);
+    return object.metadata.managedFields;
+  });
+  assert(first === second);
+  assert.equal(first![0].manager, "m");
+});
+
+Deno.test("only the encodings of large objects are shared between readers", () => {
+  const small = written(10);
+  assert(small.json !== small.json);
+  const large = written(LARGE_BYTES);
+  const { json } = large;
+  assert(large.json === json);
+  forgetLargeEncodings();
+  assert(large.json !== json);
 });
 
 Deno.test("a large object that a component holds is not decoded again after its release", () => {

@@ -3,6 +3,7 @@
  * objects.
  */
 import assert from "node:assert/strict";
+import { decodeKey, encodeKey } from "../registry.ts";
 import { apiTest, type RealApi } from "../../../tests/fakes/api_server.ts";
 import {
   CRDS,
@@ -257,11 +258,14 @@ apiTest(
       delete properties.gone;
       properties.part.properties = { id: { type: "integer", default: 1 } };
     });
-    const bytesOf = async (name: string) => {
-      const { body } = (await api.ask("GET", `${WIDGETS}/${name}`)).response;
-      return body.kind === "bytes" && body.bytes;
-    };
-    assert.ok(await bytesOf("same") === await bytesOf("same"));
+    // No encoder writes this space.
+    const everything = { key: Uint8Array.of(0), rangeEnd: Uint8Array.of(0) };
+    const stored = await api.store.range({ kind: "range", ...everything });
+    assert.ok(stored.kind === "range");
+    const { key, value } = stored.kvs.find((kv) => decodeKey(kv.key).endsWith("/same"))!;
+    const spaced = decodeKey(value).replace('"size":"small"', '"size": "small"');
+    await api.store.put({ kind: "put", key, value: encodeKey(spaced) });
+    assert.match((await api.ask("GET", `${WIDGETS}/same`)).text, /"size": "small"/);
     const plain = { size: "small", replicas: 1 };
     const wanted = [{ ...plain, part: { id: 1 } }, plain, plain];
     const { items } = (await api.ask("GET", WIDGETS)).json;

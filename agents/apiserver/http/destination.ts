@@ -7,7 +7,7 @@ import type { Aggregation } from "../aggregation/services.ts";
 import type { AccessAttributes } from "../auth/authorize.ts";
 import type { WatchCache } from "../cache/watch_cache.ts";
 import type { Dependencies } from "../dependencies.ts";
-import { cacheOf } from "../cache/lookup.ts";
+import { prefixOf } from "../cache/lookup.ts";
 import type { ApiRequest } from "../requests/message.ts";
 import { decodePart, type RequestInfo, requestInfoOf } from "../requests/request_info.ts";
 import { isProxyPath, type ResourceRoute, routeOf, verbOf } from "./route.ts";
@@ -130,7 +130,7 @@ export function seatsOf(watchCache: WatchCache, destination: Destination): numbe
   if (destination.kind !== "resource" || destination.verb !== "list") return 1;
   const { query, route } = destination;
   if (route.name !== "") return 1;
-  const { size } = cacheOf(watchCache, route.resource);
+  const { size } = watchCache.countsOf(prefixOf(route.resource));
   if (size <= OBJECTS_PER_SEAT) return 1;
   const limit = Number(query.get("limit")) || size;
   const seats = Math.ceil(Math.min(size, limit) / OBJECTS_PER_SEAT);

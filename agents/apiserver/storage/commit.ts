@@ -7,7 +7,6 @@ import { Buffer } from "node:buffer";
 import type { Compare, RequestOp, Store, TxnRequest } from "../../../store/mod.ts";
 import type { Caller } from "../../api/call.ts";
 import type { Resource } from "../../api/resource.ts";
-import { hasMagic } from "../../api/schema/protobuf.ts";
 import { becomesTooDeep, TOO_DEEP } from "../../api/nesting.ts";
 import { badRequest, requestEntityTooLarge, serverTimeout } from "../../api/status.ts";
 import type { KubeObject } from "../../api/meta.ts";
@@ -25,7 +24,7 @@ import type { LeasePool } from "./lease_pool.ts";
 import type { WriteMetrics } from "./write_metrics.ts";
 import { storeError } from "./store_errors.ts";
 import { BODY_LIMIT_BYTES } from "../body_limit.ts";
-import { cacheOf } from "../cache/lookup.ts";
+import { cacheOf, isCached, prefixOf } from "../cache/lookup.ts";
 import { countValues, tooManyValues } from "../../api/value_count.ts";
 import { hasNewerMarker, markDeletion, notDeletedAfter, type Parents } from "./parents.ts";
 
@@ -92,9 +91,9 @@ export function commitPut(deps: CommitDependencies, parts: PutParts): Promise<St
 export function hasOtherEncoding(
   deps: Pick<CommitDependencies, "storesProtobuf">,
   resource: Resource,
-  { value }: StoredObject,
+  { isProtobuf }: StoredObject,
 ): boolean {
-  return hasMagic(value) !== (deps.storesProtobuf() && canBeProtobuf(resource));
+  return isProtobuf !== (deps.storesProtobuf() && canBeProtobuf(resource));
 }
 
 /**
@@ -187,7 +186,8 @@ function commitDraft(deps: CommitDependencies, parts: PutParts): Promise<StoredO
     Buffer.compare(before.value, value) === 0 && !deps.isStale(key);
   if (isSame) return Promise.resolve(before);
   if (deps.capacity?.isShort) {
-    const oldBytes = cacheOf(deps.watchCache, resource).get(key)?.size ?? null;
+    const current = isCached(resource) ? cacheOf(deps.watchCache, resource).get(key) : before;
+    const oldBytes = current?.size ?? null;
     // The store rejects these two as conflicts, which clients handle.
     const isConflict = (oldBytes === null) !== (parts.expectedRevision === 0);
     if (!isConflict) deps.capacity.admit({ resource, draft, bytes: value.length, oldBytes });
@@ -228,7 +228,7 @@ function putBytes(
   const old = () => expectedRevision === 0 ? null : cache.get(key)?.object ?? null;
   const reserved = reservationsOf(resource, { key, old, next: draft });
   const put: WrittenDraft = { value, draft, stored: null };
-  const write: OwnWrite = { key, keyBytes, cache, put, isNotified: false };
+  const write: OwnWrite = { key, keyBytes, prefix: cache.prefix, put, isNotified: false };
   deps.watchCache.writes.add(write);
   const operation: RequestOp = { kind: "put", key: keyBytes, value, lease };
   const txn = onlyAt(keyBytes, expectedRevision, operation);
@@ -306,8 +306,8 @@ export function commitDelete(
   // The numbers of an unreadable Service are unknown, and stay reserved.
   const old = () => current.isUnreadable ? null : current.object;
   const reserved = reservationsOf(resource, { key, old, next: null });
-  const cache = cacheOf(deps.watchCache, resource);
-  const write: OwnWrite = { key, keyBytes, cache, put: null, isNotified: false };
+  const prefix = prefixOf(resource);
+  const write: OwnWrite = { key, keyBytes, prefix, put: null, isNotified: false };
   deps.watchCache.writes.add(write);
   const operation: RequestOp = { kind: "deleteRange", key: keyBytes };
   const txn = onlyAt(keyBytes, revision, operation);

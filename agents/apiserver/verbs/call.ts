@@ -33,7 +33,7 @@ function performVerb(deps: Dependencies, call: ApiCall): Promise<VerbResponse> {
   if (call.subresource !== "") return performOnSubresource(deps, call);
   switch (call.verb) {
     case "get":
-      return getObject(deps.watchCache, call, call.resourceVersion);
+      return getObject(deps, call, call.resourceVersion);
     case "list":
       return listObjects(deps, call, call.options);
     case "create":
@@ -73,7 +73,7 @@ function performOnSubresource(deps: WriteDependencies, call: ApiCall): Promise<V
     if (call.verb === "update") return updateScale(deps, call, call.object, call.options);
     if (call.verb === "patch") return patchScale(deps, call, call);
   }
-  if (call.verb === "get") return getObject(deps.watchCache, call, call.resourceVersion);
+  if (call.verb === "get") return getObject(deps, call, call.resourceVersion);
   // status, approval, finalize, resize and similar ones: the request contains the whole object, of
   // which a part is written.
   if (call.verb === "update") return updateObject(deps, call, call.object, call.options);

@@ -25,8 +25,9 @@ import type { Parents } from "../storage/parents.ts";
 import type { VerbResponse } from "../storage/responses.ts";
 import { ruleContextOf, type WriteDependencies } from "../dependencies.ts";
 import { apiVersionOf, groupResourceOf } from "../../api/resource_names.ts";
-import { cacheOf, keyOf } from "../cache/lookup.ts";
+import { keyOf } from "../cache/lookup.ts";
 import { type ChangeOptions, trackDraft } from "./apply/managed.ts";
+import { findStored } from "./get.ts";
 import { fillDraft, formatTime, validateMeta } from "./meta_rules.ts";
 import { checkNamespace } from "../admission/namespace_lifecycle.ts";
 import { clearNamespace } from "./leftovers.ts";
@@ -54,8 +55,7 @@ export async function createObject(
       const response = await createNamed(deps, target, copy, options);
       if (response !== null) return response;
       const { namespace } = target;
-      const taken = cacheOf(deps.watchCache, resource)
-        .get(keyOf({ resource, namespace, name: draft.metadata.name! }));
+      const taken = await findStored(deps, { resource, namespace, name: draft.metadata.name! });
       if (taken !== undefined || !takesNumbers || attempt === NUMBER_ATTEMPTS) {
         const isLeaving = taken?.object.metadata.deletionTimestamp !== undefined;
         throw alreadyExists(groupResourceOf(resource), draft.metadata.name!, isLeaving);
@@ -112,16 +112,14 @@ async function createNamed(
       throw badRequest("resourceVersion should not be set on objects to be created");
     }
   });
-  const key = keyOf({ resource, namespace, name: draft.metadata.name! });
+  const place = { resource, namespace, name: draft.metadata.name! };
+  const key = keyOf(place);
   if (options.dryRun) {
-    if (cacheOf(deps.watchCache, resource).get(key) !== undefined) return null;
+    if (await findStored(deps, place) !== undefined) return null;
     if (hasVersion) draft.metadata.resourceVersion = resourceVersion;
     return await dryRunResponse(deps, { resource, draft, created: true, caller });
   }
-  if (request.needsEmptyNamespace) {
-    const isFree = clearNamespace(deps, request);
-    if (!(isFree instanceof Promise ? await isFree : isFree)) return null;
-  }
+  if (request.needsEmptyNamespace && !await clearNamespace(deps, request)) return null;
   const { isApply } = options;
   const parents = parentsOf(deps, request);
   try {

@@ -4,6 +4,8 @@
  */
 import type { CallTarget, DeleteOptions, ListOptions } from "../../api/call.ts";
 import { ApiError } from "../../api/status.ts";
+import { isCached } from "../cache/lookup.ts";
+import type { StoredObject } from "../cache/stored_object.ts";
 import type { VerbResponse } from "../storage/responses.ts";
 import type { WriteDependencies } from "../dependencies.ts";
 import { deleteObject } from "./delete.ts";
@@ -33,10 +35,12 @@ export async function deleteCollection(
     const running: Promise<void>[] = [];
     let bytes = 0;
     do {
-      const { outline, size } = items[at++];
-      const { namespace = "", name = "" } = outline.metadata;
-      running.push(deleteOne(deps, { ...target, namespace, name }, options));
-      bytes += size;
+      const stored = items[at++];
+      const { namespace = "", name = "" } = stored.outline.metadata;
+      // An object without a cache would be read from the store again.
+      const known = isCached(target.resource) ? undefined : stored;
+      running.push(deleteOne(deps, { ...target, namespace, name }, options, known));
+      bytes += stored.size;
     } while (
       at < items.length && running.length < PARALLEL.objects && bytes < PARALLEL.bytes
     );
@@ -56,9 +60,10 @@ async function deleteOne(
   deps: WriteDependencies,
   target: CallTarget,
   options: DeleteOptions,
+  known: StoredObject | undefined,
 ): Promise<void> {
   try {
-    await deleteObject(deps, target, options);
+    await deleteObject(deps, target, options, { known });
   } catch (error) {
     if (!(error instanceof ApiError) || error.reason !== "NotFound") throw error;
   }

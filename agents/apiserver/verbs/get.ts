@@ -1,27 +1,30 @@
-/** GET of one object, or of its scale. Reads the cache, never the store. */
+/** GET of one object, or of its scale. It reads the cache; only Events come from the store. */
 import type { CallTarget } from "../../api/call.ts";
 import { notFound, tooLargeResourceVersion } from "../../api/status.ts";
-import type { StoredObject } from "../cache/stored_object.ts";
+import { StoredObject } from "../cache/stored_object.ts";
 import type { WatchCache } from "../cache/watch_cache.ts";
 import { type ConversionDependencies, convertStored } from "../custom/webhook.ts";
-import { parseResourceVersion } from "../registry.ts";
+import { encodeKey, parseResourceVersion } from "../registry.ts";
 import type { VerbResponse } from "../storage/responses.ts";
 import { groupResourceOf } from "../../api/resource_names.ts";
-import { waitFresh } from "../storage/store_errors.ts";
-import { cacheOf, keyOf } from "../cache/lookup.ts";
+import { storeError, waitFresh } from "../storage/store_errors.ts";
+import type { Dependencies } from "../dependencies.ts";
+import { cacheOf, isCached, keyOf } from "../cache/lookup.ts";
 import { malformedVersion } from "./malformed_version.ts";
+
+export type ReadDependencies = ConversionDependencies & Pick<Dependencies, "store">;
 
 /**
  * The stored object of a target.
  * Errors: throws ApiError 404.
  */
 export async function readStored(
-  deps: ConversionDependencies,
+  deps: ReadDependencies,
   target: CallTarget,
 ): Promise<StoredObject> {
   if (!deps.watchCache.isFresh) await waitFresh(deps.watchCache);
-  const stored = readCached(deps.watchCache, target);
   const { resource } = target;
+  const stored = await readCurrent(deps, target);
   if (resource.custom?.callsWebhook) {
     await convertStored(deps, resource, [stored.object], target.caller);
   }
@@ -33,14 +36,43 @@ export async function readStored(
  * sent to the store together.
  */
 export function readNow(
-  deps: ConversionDependencies,
+  deps: ReadDependencies,
   target: CallTarget,
 ): StoredObject | Promise<StoredObject> {
-  const waits = !deps.watchCache.isFresh || target.resource.custom?.callsWebhook;
+  const { resource } = target;
+  const waits = !deps.watchCache.isFresh || resource.custom?.callsWebhook || !isCached(resource);
   return waits ? readStored(deps, target) : readCached(deps.watchCache, target);
 }
 
-/** Like `readStored`, but reads the caches without waiting. */
+/**
+ * The object as the caches have it now, or an Event as the store has it.
+ * Errors: rejects with ApiError if the store can't be read.
+ */
+export async function findStored(
+  { store, watchCache }: ReadDependencies,
+  target: Pick<CallTarget, "resource" | "namespace" | "name">,
+): Promise<StoredObject | undefined> {
+  const key = keyOf(target);
+  if (isCached(target.resource)) return cacheOf(watchCache, target.resource).get(key);
+  const response = await store.range({ kind: "range", key: encodeKey(key) });
+  if (response.kind !== "range") {
+    throw storeError(response, groupResourceOf(target.resource), "get");
+  }
+  const [kv] = response.kvs;
+  return kv && new StoredObject(key, kv.value, kv.modRevision);
+}
+
+/** Like `findStored`. Errors: also rejects with ApiError 404. */
+export async function readCurrent(
+  deps: ReadDependencies,
+  target: CallTarget,
+): Promise<StoredObject> {
+  const stored = await findStored(deps, target);
+  if (stored === undefined) throw notFound(groupResourceOf(target.resource), target.name);
+  return stored;
+}
+
+/** Like `readCurrent`, but synchronous, for a resource that `isCached`. */
 export function readCached(watchCache: WatchCache, target: CallTarget): StoredObject {
   const stored = cacheOf(watchCache, target.resource).get(keyOf(target));
   if (stored === undefined) throw notFound(groupResourceOf(target.resource), target.name);
@@ -48,13 +80,14 @@ export function readCached(watchCache: WatchCache, target: CallTarget): StoredOb
 }
 
 export async function getObject(
-  watchCache: WatchCache,
+  deps: ReadDependencies,
   target: CallTarget,
   resourceVersion = "",
 ): Promise<VerbResponse> {
+  const { watchCache } = deps;
   const isCurrent = resourceVersion === "" && watchCache.isFresh;
   if (!isCurrent) await waitForVersion(watchCache, resourceVersion);
-  return { kind: "stored", stored: readCached(watchCache, target), created: false };
+  return { kind: "stored", stored: await readCurrent(deps, target), created: false };
 }
 
 /**

@@ -6,9 +6,10 @@ import type { CallTarget } from "../../api/call.ts";
 import type { Problem } from "../../api/diagnose.ts";
 import type { KubeObject, UserInfo } from "../../api/meta.ts";
 import type { Resource } from "../../api/resource.ts";
-import { groupResourceOf, isEvents } from "../../api/resource_names.ts";
+import { groupResourceOf } from "../../api/resource_names.ts";
 import {
   customResourceDefinitions,
+  events,
   namespaces,
   persistentVolumeClaims,
   serviceAccounts,
@@ -17,12 +18,20 @@ import { ApiError, conflict } from "../../api/status.ts";
 import { admitWhole } from "../admission/admission.ts";
 import { cacheOf, keyOf } from "../cache/lookup.ts";
 import type { ResourceCache } from "../cache/resource_cache.ts";
-import type { StoredObject } from "../cache/stored_object.ts";
+import { PAGE_KEYS } from "../cache/scan_store.ts";
+import { StoredObject } from "../cache/stored_object.ts";
 import type { WriteDependencies } from "../dependencies.ts";
-import { groupResourceOfKey, rowOfPrefix } from "../registry.ts";
+import {
+  decodeKey,
+  encodeKey,
+  encodePrefixEnd,
+  EVENTS_PREFIX,
+  groupResourceOfKey,
+  rowOfPrefix,
+} from "../registry.ts";
 import { type AdmissionRequest, admissionRequest } from "../requests/admission_request.ts";
 import { commitDelete } from "../storage/commit.ts";
-import { waitFresh } from "../storage/store_errors.ts";
+import { storeError, waitFresh } from "../storage/store_errors.ts";
 
 /** On a new namespace: `keep` or `delete`. */
 const ANNOTATION = "balsa.dev/leftovers";
@@ -48,28 +57,28 @@ interface Leftover {
 /**
  * Prepares the create of a namespace: deletes the objects that an earlier one of its name has left,
  * regardless of their finalizers, if admission allows it for all of them.
- * @returns false if the namespace exists; a Promise only if it has to wait
- * Errors: throws or rejects with ApiError.
+ * @returns false if the namespace exists
+ * Errors: rejects with ApiError.
  */
-export function clearNamespace(
+export async function clearNamespace(
   deps: WriteDependencies,
   request: AdmissionRequest,
-): boolean | Promise<boolean> {
+): Promise<boolean> {
   const { name, object } = request;
   const choice = object!.metadata.annotations?.[ANNOTATION];
   if (choice === "keep" || SYSTEM.includes(name)) return true;
-  const clear = (): boolean | Promise<boolean> => {
+  for (;;) {
+    if (!deps.watchCache.isFresh) await waitFresh(deps.watchCache);
     const existing = storedNamespace(deps, name);
     // A terminating one can be removed before the create arrives, with objects left.
     if (existing !== undefined) return !isTerminating(existing);
-    const found = leftoversIn(deps, name);
+    const found = leftoversIn(deps, name).concat(await leftEventsIn(deps, name));
     if (found.length === 0) return true;
     const isInDoubt = isIntact(name, found) || found.some(mightHaveData);
     const canDelete = choice === undefined ? !isInDoubt : choice === "delete";
     if (!canDelete) throw needsChoice(name, found);
-    return deleteAll(deps, request, found).then(() => waitFresh(deps.watchCache)).then(clear);
-  };
-  return deps.watchCache.isFresh ? clear() : waitFresh(deps.watchCache).then(clear);
+    await deleteAll(deps, request, found);
+  }
 }
 
 function storedNamespace({ watchCache }: Caches, name: string): StoredObject | undefined {
@@ -94,6 +103,30 @@ function leftoversIn(deps: Caches, namespace: string): Leftover[] {
     const resource = found.length === 0 ? undefined : resourceOf(deps, cache);
     return resource?.namespaced ? found.map((stored) => ({ resource, stored })) : [];
   });
+}
+
+/**
+ * The first Events of a namespace at the revision of the caches; `clearNamespace` repeats until there
+ * are none.
+ */
+async function leftEventsIn(
+  { store, watchCache }: Pick<WriteDependencies, "store" | "watchCache">,
+  namespace: string,
+): Promise<Leftover[]> {
+  const prefix = `${EVENTS_PREFIX}${namespace}/`;
+  const response = await store.range({
+    kind: "range",
+    key: encodeKey(prefix),
+    rangeEnd: encodePrefixEnd(prefix),
+    revision: watchCache.revision,
+    limit: PAGE_KEYS,
+    omitsCount: true,
+  });
+  if (response.kind !== "range") throw storeError(response, groupResourceOf(events), "list");
+  return response.kvs.map(({ key, modRevision, value }) => ({
+    resource: events,
+    stored: new StoredObject(decodeKey(key), value, modRevision),
+  }));
 }
 
 /**
@@ -197,7 +230,7 @@ function findLeftovers(deps: Caches): Problem | null {
       const isUndefined = group.includes(".") && !definitions.get(definitions.prefix + name);
       return isUndefined ? [`${name} without a definition`] : [];
     }
-    if (!resource.namespaced || isEvents(resource)) return [];
+    if (!resource.namespaced) return [];
     return namespacesOf(cache).filter((one) => storedNamespace(deps, one) === undefined)
       .map((one) => `${name} in ${one}`);
   }).sort();

@@ -4,11 +4,13 @@
  */
 import {
   compileFieldSelector,
+  type ParsedFieldSelector,
   parseFieldSelector,
   requiredValue,
 } from "../../api/field_selector.ts";
 import type { KubeObject } from "../../api/meta.ts";
 import type { Resource } from "../../api/resource.ts";
+import { isEvents } from "../../api/resource_names.ts";
 import { matchesLabels, parseLabelSelector } from "../../api/selector.ts";
 import { badRequest } from "../../api/status.ts";
 import type { Selection } from "../cache/watcher.ts";
@@ -32,6 +34,7 @@ export function selectionOf(
   let name = target.name ?? "";
   let namespace = target.namespace;
   let indexValue: string | undefined;
+  let fields: ParsedFieldSelector = [];
   if (texts.labelSelector) {
     const parsed = parseLabelSelector(texts.labelSelector);
     if (parsed.kind === "error") throw badRequest(parsed.message);
@@ -43,6 +46,7 @@ export function selectionOf(
     tests.push(compiled.selector);
     const parsed = parseFieldSelector(texts.fieldSelector);
     if (parsed.kind === "ok") {
+      fields = parsed.selector;
       name ||= requiredValue(parsed.selector, "metadata.name") ?? "";
       namespace ||= requiredValue(parsed.selector, "metadata.namespace") ?? "";
       const field = resource.group === "" ? INDEXED_FIELDS[resource.plural] : undefined;
@@ -54,7 +58,28 @@ export function selectionOf(
     keyPrefix: prefixFor(resource, namespace, name),
     ...(indexValue === undefined ? {} : { indexValue }),
     ...matchesOf(resource, tests),
+    ...(isEvents(resource) ? narrowEvents(fields, namespace) : {}),
   };
+}
+
+/** Events are read from the store, where a client that wants those of one object must not decode all. */
+function narrowEvents(
+  fields: ParsedFieldSelector,
+  namespace: string,
+): Pick<Selection, "namespaces" | "requiredText"> {
+  const about = (part: string) =>
+    requiredValue(fields, `involvedObject.${part}`) ?? requiredValue(fields, `regarding.${part}`);
+  const texts = [
+    about("uid"),
+    about("name"),
+    requiredValue(fields, "reason"),
+    requiredValue(fields, "type"),
+  ];
+  // JSON can have other characters as escapes.
+  const requiredText = texts.find((text) => /^[\w.:-]+$/.test(text ?? ""));
+  if (namespace !== "" || about("namespace") !== "") return { requiredText };
+  // Validation permits the Events of an object without a namespace only in these two.
+  return { requiredText, namespaces: ["default", "kube-system"] };
 }
 
 function prefixFor(resource: Resource, namespace: string, name: string): string {

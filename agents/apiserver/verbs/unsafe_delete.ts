@@ -13,7 +13,7 @@ import type { WriteDependencies } from "../dependencies.ts";
 import type { VerbResponse } from "../storage/responses.ts";
 import { commitDelete } from "../storage/commit.ts";
 import { waitFresh } from "../storage/store_errors.ts";
-import { readCached } from "./get.ts";
+import { readCurrent } from "./get.ts";
 
 const OPTION = "ignoreStoreReadErrorWithClusterBreakingPotential";
 const VERB = "unsafe-delete-ignore-read-errors";
@@ -54,7 +54,7 @@ export async function deleteUnreadable(
   const access = { group, version, resource: plural, subresource: "", namespace, name };
   await authorize(deps.authorizer, {}, { ...access, user, verb: VERB });
   await waitFresh(deps.watchCache);
-  const current = readCached(deps.watchCache, target);
+  const current = await readCurrent(deps, target);
   const of = groupResourceOf(resource);
   if (!current.isUnreadable) {
     const detail = "unsafe deletion is not allowed because the object is decodable from storage";

@@ -6,15 +6,15 @@ import type { CallTarget, WatchOptions } from "../../api/call.ts";
 import type { KubeObject, WatchEvent } from "../../api/meta.ts";
 import type { FieldError, Resource } from "../../api/resource.ts";
 import { invalid, tooLargeResourceVersion, tooOldResourceVersion } from "../../api/status.ts";
-import type { WatchStart } from "../cache/resource_cache.ts";
+import type { ResourceCache, WatchStart } from "../cache/resource_cache.ts";
 import type { WatchCache } from "../cache/watch_cache.ts";
-import type { Prepare, Watcher } from "../cache/watcher.ts";
+import type { Prepare, Selection, Watcher } from "../cache/watcher.ts";
 import { formatResourceVersion, parseResourceVersion } from "../registry.ts";
 import type { Dependencies } from "../dependencies.ts";
 import { apiVersionOf } from "../../api/resource_names.ts";
 import { selectedName } from "../requests/request_info.ts";
 import { waitFresh } from "../storage/store_errors.ts";
-import { cacheOf } from "../cache/lookup.ts";
+import { cacheOf, isCached } from "../cache/lookup.ts";
 import { waitForVersion } from "./get.ts";
 import { malformedVersion } from "./malformed_version.ts";
 import { selectionOf } from "./selection.ts";
@@ -37,21 +37,10 @@ export async function watchObjects(
   const initialEnd = options.sendInitialEvents === true && wantsBookmarks
     ? bookmarkOf(target.resource, deps.watchCache.revision, { [INITIAL_EVENTS_END]: "true" })
     : undefined;
-  const cache = cacheOf(deps.watchCache, target.resource);
-  if (prepare !== undefined && start.kind === "state" && selection.matches !== undefined) {
-    await prepare(cache.readable({ keyPrefix: selection.keyPrefix }));
-  }
-  const outcome = cache.watch(start, {
-    selection,
-    wantsBookmarks,
-    initialEnd,
-    needsHistory: true,
-    ...(prepare === undefined ? {} : { prepare }),
-  });
-  if (outcome.kind === "tooOld") {
-    throw tooOldResourceVersion(options.resourceVersion ?? "", outcome.oldestRevision);
-  }
-  const { watcher } = outcome;
+  const parts = { selection, wantsBookmarks, initialEnd };
+  const watcher = isCached(target.resource)
+    ? await watchCached(cacheOf(deps.watchCache, target.resource), start, { ...parts, prepare })
+    : watchEvents(deps.watchCache, target.resource, start, parts);
   if (initialEnd !== undefined) {
     const { name, namespace, resource: { group, plural: resource, version } } = target;
     const isOne = (name || selectedName(options.fieldSelector)) !== "";
@@ -66,6 +55,47 @@ export async function watchObjects(
     watcher.onClosed(stopTimer);
   }
   return watcher;
+}
+
+interface WatchParts {
+  readonly selection: Selection;
+  readonly wantsBookmarks: boolean;
+  readonly initialEnd: WatchEvent | undefined;
+  readonly prepare?: Prepare | undefined;
+}
+
+/** Errors: rejects with ApiError; 410 if the cache no longer has the revision. */
+async function watchCached(
+  cache: ResourceCache,
+  start: WatchStart,
+  parts: WatchParts,
+): Promise<Watcher> {
+  const { prepare, selection } = parts;
+  if (prepare !== undefined && start.kind === "state" && selection.matches !== undefined) {
+    await prepare(cache.readable({ keyPrefix: selection.keyPrefix }));
+  }
+  const outcome = cache.watch(start, { ...parts, needsHistory: true });
+  if (outcome.kind === "started") return outcome.watcher;
+  const version = start.kind === "after" ? formatResourceVersion(start.revision) : "";
+  throw tooOldResourceVersion(version, outcome.oldestRevision);
+}
+
+/** If the store no longer has the revision, the watch's only event is the error. */
+function watchEvents(
+  watchCache: WatchCache,
+  resource: Resource,
+  start: WatchStart,
+  { initialEnd, selection, wantsBookmarks }: WatchParts,
+): Watcher {
+  return watchCache.events.watch(
+    {
+      revision: start.kind === "after" ? start.revision : watchCache.revision,
+      sendsState: start.kind === "state",
+      initialEnd,
+      bookmarkAt: (revision) => bookmarkOf(resource, revision),
+    },
+    { selection, wantsBookmarks },
+  );
 }
 
 async function watchStart(watchCache: WatchCache, options: WatchOptions): Promise<WatchStart> {

@@ -34,6 +34,15 @@ export interface StoredChange {
   readonly after?: Entry;
 }
 
+/** The keys of a range at one revision, in order. */
+interface SortedRange {
+  readonly revision: number;
+  readonly from: string;
+  readonly to: string;
+  readonly keys: readonly string[];
+  readonly entries: Image["entries"];
+}
+
 type Write = PutRequest | DeleteRangeRequest;
 
 /** Number of changes that are retained for reads of earlier revisions; up to twice as many. */
@@ -47,8 +56,8 @@ export class ForkStore implements Store {
   #revision: number;
   #compactRevision: number;
   #changes: StoredChange[] = [];
-  /** The state that was read last; pages of a list read the same one. */
-  #sorted: { revision: number; keys: string[]; entries: Image["entries"] } | null = null;
+  /** The range that was read last; pages of a list read the same one. */
+  #sorted: SortedRange | null = null;
 
   constructor({ entries, revision }: Image, nowMillis: () => number) {
     this.#entries = new Map(entries);
@@ -130,10 +139,11 @@ export class ForkStore implements Store {
   }
 
   watch(request: WatchRequest, onNotice: (notice: WatchNotice) => void): WatchHandle {
-    const { startRevision = 0 } = request;
+    const { prevKv = false, startRevision = 0 } = request;
     const [from, to] = boundsOf(request);
     const deliver = (changes: readonly StoredChange[]) => {
-      const events = changes.filter(({ key }) => key >= from && key < to).map(eventOf);
+      const events = changes.filter(({ key }) => key >= from && key < to)
+        .map((change) => eventOf(change, prevKv));
       if (events.length > 0) onNotice({ kind: "events", revision: this.#revision, events });
     };
     if (startRevision > 0 && startRevision <= this.#compactRevision) {
@@ -230,8 +240,10 @@ export class ForkStore implements Store {
     const revision = request.revision || this.#revision;
     if (revision < this.#compactRevision) return this.#compacted();
     if (revision > this.#revision) return { kind: "futureRevision", revision: this.#revision };
-    const { keys, entries } = this.#stateAt(revision);
-    const [first, end] = boundsOf(request).map((key) => lowerBound(keys, key));
+    const [from, to] = boundsOf(request);
+    const { keys, entries } = this.#rangeAt(revision, from, to);
+    const first = lowerBound(keys, from);
+    const end = lowerBound(keys, to);
     const last = request.countOnly ? first : Math.min(end, first + (request.limit || Infinity));
     const kvs = keys.slice(first, last).map((key) => keyValueOf(key, entries.get(key)!));
     // The forks of an image have the same values, and decoding is a third of their start.
@@ -240,15 +252,20 @@ export class ForkStore implements Store {
     return { kind: "range", revision: this.#revision, kvs, more, count: end - first };
   }
 
-  #stateAt(revision: number) {
-    if (this.#sorted?.revision === revision) return this.#sorted;
+  #rangeAt(revision: number, from: string, to: string): SortedRange {
+    const last = this.#sorted;
+    if (last?.revision === revision && last.from <= from && to <= last.to) return last;
     const entries = revision === this.#revision ? this.#entries : new Map(this.#entries);
     for (let at = this.#changes.length - 1; this.#changes[at]?.revision > revision; at--) {
       const { key, before } = this.#changes[at];
       if (before === undefined) entries.delete(key);
       else entries.set(key, before);
     }
-    return this.#sorted = { revision, entries, keys: [...entries.keys()].sort() };
+    if (to === `${from}\0`) {
+      return { revision, from, to, entries, keys: entries.has(from) ? [from] : [] };
+    }
+    const keys = entries.keys().filter((key) => key >= from && key < to).toArray().sort();
+    return this.#sorted = { revision, from, to, entries, keys };
   }
 }
 
@@ -268,8 +285,9 @@ function keyValueOf(key: string, { value, createRevision, modRevision, version }
 
 const DELETED = { value: new Uint8Array(0), createRevision: 0, version: 0, writtenMillis: 0 };
 
-function eventOf({ key, revision, after }: StoredChange): StoreEvent {
-  return after === undefined
+function eventOf({ key, revision, before, after }: StoredChange, hasPrevKv: boolean): StoreEvent {
+  const event: StoreEvent = after === undefined
     ? { type: "delete", kv: keyValueOf(key, { ...DELETED, modRevision: revision }) }
     : { type: "put", kv: keyValueOf(key, after) };
+  return hasPrevKv && before !== undefined ? { ...event, prevKv: keyValueOf(key, before) } : event;
 }

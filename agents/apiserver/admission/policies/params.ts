@@ -9,7 +9,7 @@ import type { WatchCache } from "../../cache/watch_cache.ts";
 import type { ServedResources } from "../../custom/served_resources.ts";
 import type { StoredObject } from "../../cache/stored_object.ts";
 import type { Dependencies } from "../../dependencies.ts";
-import { cacheOf, keyOf, prefixOf } from "../../cache/lookup.ts";
+import { cacheOf, isCached, keyOf, prefixOf } from "../../cache/lookup.ts";
 import type { AdmissionRequest } from "../../requests/admission_request.ts";
 import { namespaceOf } from "../matching/request_place.ts";
 import type { PolicyBase, PolicyBinding } from "./policy.ts";
@@ -41,6 +41,9 @@ export function paramsOf(
     const named = `${paramKind.apiVersion}, Kind=${paramKind.kind}`;
     const message = `failed to find resource referenced by paramKind: '${named}'`;
     return { kind: "policyWrong", message };
+  }
+  if (!isCached(resource)) {
+    return { kind: "policyWrong", message: "Events can't be parameters; choose another paramKind" };
   }
   if (paramRef === undefined) return NONE;
   const wrong = (message: string): Params => ({ kind: "bindingWrong", message });

@@ -8,9 +8,8 @@ import { admitConnect } from "../../admission/connect.ts";
 import type { KubeletPort, KubeletRequest } from "../../interfaces.ts";
 import { refuseVerb } from "../../verbs/call.ts";
 import type { WriteDependencies } from "../../dependencies.ts";
-import type { ConversionDependencies } from "../../custom/webhook.ts";
 import { cachedObject } from "../../cache/lookup.ts";
-import { readStored } from "../../verbs/get.ts";
+import { type ReadDependencies, readStored } from "../../verbs/get.ts";
 import {
   type ApiRequest,
   type ApiResponse,
@@ -64,7 +63,7 @@ async function admit(
 const NOTHING_YET = bytesResponse(204, new Uint8Array(0), "");
 
 async function followLog(
-  deps: ConversionDependencies,
+  deps: ReadDependencies,
   kubelets: KubeletPort,
   request: ApiRequest,
   route: ResourceRoute,
@@ -91,7 +90,7 @@ async function followLog(
  * Errors: rejects with ApiError 400, 404.
  */
 async function kubeletRequest(
-  deps: ConversionDependencies,
+  deps: ReadDependencies,
   request: Pick<ApiRequest, "user" | "query">,
   route: ResourceRoute,
 ): Promise<KubeletRequest | null> {

@@ -16,9 +16,8 @@ import { appliedDraft, type ApplyCall, checkConfig } from "../apply/apply.ts";
 import { type ChangeOptions, trackDraft } from "../apply/managed.ts";
 import { convertStored } from "../../custom/webhook.ts";
 import { rowInVersion } from "../apply/versions.ts";
-import type { ConversionDependencies } from "../../custom/webhook.ts";
 import type { WriteDependencies } from "../../dependencies.ts";
-import { readStored } from "../get.ts";
+import { type ReadDependencies, readStored } from "../get.ts";
 import { applyPatch, type PatchParts, refuseStrategic } from "../patch.ts";
 import { apiVersionOf } from "../../../api/resource_names.ts";
 import { changeObject, refuseOtherName } from "../update.ts";
@@ -31,7 +30,7 @@ const SCALE = defineResource({ group: "autoscaling", kind: "Scale", plural: "sca
 const ofScale = (target: CallTarget): CallTarget => ({ ...target, resource: SCALE });
 
 export async function getScale(
-  deps: ConversionDependencies,
+  deps: ReadDependencies,
   target: CallTarget,
 ): Promise<VerbResponse> {
   const { resource } = target;
