@@ -37,6 +37,11 @@ const BENCHES: readonly Bench[] = [
     name: "CPU time per request, pod and event with 1, 10 and 100 times the objects or watches",
   },
   {
+    id: "scale",
+    file: "cluster/scale.ts",
+    name: "100,000 nodes and a million pods with the defaults: memory, pauses, commands, a restart",
+  },
+  {
     id: "store",
     file: "store/tiny_values.ts",
     name: "the store beside etcd, with one client that puts tiny values without TLS",

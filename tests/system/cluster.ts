@@ -49,6 +49,8 @@ export interface StartWay {
   /** Program and arguments before those of `balsa`. */
   readonly command: readonly string[];
   readonly env?: Readonly<Record<string, string>>;
+  /** The longest wait until a command is ready. Default: the deadline of all tests. */
+  readonly readyMillis?: number;
 }
 
 /** With the flags of the task `balsa`. */
@@ -137,12 +139,13 @@ export async function startBalsa(
     }
   };
   const collected = Promise.all([collect(child.stdout), collect(child.stderr)]);
+  const { readyMillis = DEADLINE_MILLIS } = way;
   const timer = setTimeout(
     () =>
       isReady.reject(
-        new TimeLimitError(`${args[0]} is not ready after ${DEADLINE_MILLIS} ms:\n${text}`),
+        new TimeLimitError(`${args[0]} is not ready after ${readyMillis} ms:\n${text}`),
       ),
-    DEADLINE_MILLIS,
+    readyMillis,
   );
   const exited = child.status.then(async ({ code }) => {
     await collected;
