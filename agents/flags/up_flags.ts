@@ -65,7 +65,7 @@ export const CLUSTER_FLAGS = {
   "kubelet-certificate-authority": KUBELET_CLIENT_FLAGS["kubelet-certificate-authority"],
   "etcd-port": [optional(port), "", "also serve the store's etcd v3 API on this port of 127.0.0.1; 0 = any free port"],
   "etcd-client-cert-auth": [boolean, "true", "require a client certificate of DATA-DIR/pki/etcd on --etcd-port; false = accept plain HTTP too, from every user of this machine"],
-  "quota-backend-bytes": [integer(-(2 ** 50), 2 ** 50), "0", "size limit of the built-in store in bytes; creates are rejected at 90 % of it; 0 = 8 GiB, or a third of the memory limit if that is less; negative = no limit"],
+  "quota-backend-bytes": [integer(-(2 ** 50), 2 ** 50), "0", "size limit of the built-in store in bytes; creates are rejected at 90 % of it; 0 = 16 GiB, or a third of the memory limit if that is less; negative = no limit"],
   "history-retention": [optional(seconds), "", "time for which earlier revisions of the built-in store can be read, as by the web UI's History and --at; those older than 5m are in DATA-DIR/history, without Secrets (default: 24h)"],
   "history-max-bytes": [optional(integer(0, 2 ** 34)), "", "size limit of DATA-DIR/history in bytes, above which its oldest revisions are removed; 0 = no history on disk (default: 512 MiB)"],
   "datastore-endpoint": [endpoints, "", "use an external etcd instead of the built-in store, e.g. http://127.0.0.1:2379"],

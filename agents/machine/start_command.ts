@@ -13,6 +13,8 @@ const ENVIRONMENT: StartCommand["environment"] = {
   DENO_NO_UPDATE_CHECK: "1",
 };
 
+const V8_FLAGS = "--v8-flags=";
+
 export const SOURCES: string = resolve(import.meta.dirname!, "../..");
 /** In a package or a release archive, relative to its sources. */
 export const BUNDLE = "dist/command";
@@ -39,6 +41,11 @@ export function startCommand(
   const output = new Deno.Command("/bin/sh", { args: [script, program, form] }).outputSync();
   const decoder = new TextDecoder();
   if (!output.success) throw new Error(`${script} failed: ${decoder.decode(output.stderr).trim()}`);
-  const denoArguments = decoder.decode(output.stdout).trimEnd().split("\n");
-  return { command: [Deno.execPath(), ...denoArguments, ...args], environment: ENVIRONMENT };
+  const lines = decoder.decode(output.stdout).trimEnd().split("\n");
+  const heapLine = lines.find((line) => line.startsWith(`${V8_FLAGS}--max-old-space-size=`));
+  const command = [Deno.execPath(), ...lines.filter((line) => line !== heapLine), ...args];
+  if (heapLine === undefined) return { command, environment: ENVIRONMENT };
+  // A unit stores this command. Its administrator can override a variable, but not an argument.
+  const environment = { ...ENVIRONMENT, DENO_V8_FLAGS: heapLine.slice(V8_FLAGS.length) };
+  return { command, environment };
 }

@@ -42,10 +42,16 @@ Deno.test("the installed command and systemd units start Balsa in the same way",
   assert.equal(program, Deno.execPath());
   // Deno needs `--allow-all` for files below /proc and /sys.
   assert(args.includes("--allow-all"));
-  assert.deepEqual(environment, { [VARIABLE]: "system,mozilla", DENO_NO_UPDATE_CHECK: "1" });
+  const { DENO_V8_FLAGS: heapFlag, ...fixed } = environment;
+  assert.deepEqual(fixed, { [VARIABLE]: "system,mozilla", DENO_NO_UPDATE_CHECK: "1" });
   const [, ...bundled] = startCommand(["up"], "balsa", projectRoot()).command;
   assert.equal(bundled.at(-2), join(projectRoot(), "dist/command/agents.main.js"));
-  assert.deepEqual(await installedCommand({}), ["", environment[VARIABLE], "1", ...bundled]);
+  const installed = await installedCommand({});
+  const others = installed.filter((word) => word !== `--v8-flags=${heapFlag}`);
+  assert.deepEqual(others, ["", environment[VARIABLE], "1", ...bundled]);
+  assert.equal(installed.length - others.length, heapFlag === undefined ? 0 : 1);
+  const withOwnLimit = await installedCommand({ DENO_V8_FLAGS: "--max-old-space-size=99" });
+  assert.deepEqual(withOwnLimit, others);
   const [, chosen] = await installedCommand({ [VARIABLE]: "system" });
   assert.equal(chosen, "system");
 });

@@ -45,7 +45,8 @@ export async function writeAssets(path: string, controllers: readonly string[]):
 function withV8FlagsOf(other: StartCommand, own: StartCommand): StartCommand {
   const isFlags = (word: string) => word.startsWith("--v8-flags=");
   const flags = other.command.find(isFlags)!;
-  return { ...own, command: own.command.map((word) => isFlags(word) ? flags : word) };
+  const command = own.command.map((word) => isFlags(word) ? flags : word);
+  return { command, environment: other.environment };
 }
 
 function formatScript({ command, environment }: StartCommand): string {

@@ -3,7 +3,7 @@
 const MIB = 1024 * 1024;
 
 export interface Budgets {
-  /** Default of `--quota-backend-bytes`. The caches have every object, encoded and decoded. */
+  /** Default of `--quota-backend-bytes`. The store's index has addresses for 16 GiB of small values. */
   readonly quotaBytes: number;
   /** Bytes of writes that the store's history covers at most. */
   readonly historyBytes: number;
@@ -18,7 +18,7 @@ export function planBudgets(limitBytes: number): Budgets {
   const part = (divisor: number, mostMib: number) =>
     Math.max(1, Math.min(mostMib, Math.floor(limitBytes / divisor / MIB))) * MIB;
   return {
-    quotaBytes: part(3, 8192),
+    quotaBytes: part(3, 16 * 1024),
     historyBytes: part(16, 256),
     logBytes: part(16, 256),
     queueBytes: part(64, 64),

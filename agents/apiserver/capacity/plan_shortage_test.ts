@@ -51,5 +51,5 @@ Deno.test("a full server accepts heartbeats, small updates and the writes of del
 Deno.test("budgets are parts of a small memory, and constant for a large one", () => {
   const inMib = (bytes: number) => Object.values(planBudgets(bytes)).map((one) => one / 2 ** 20);
   assert.deepEqual(inMib(2 ** 30), [341, 64, 64, 16]);
-  assert.deepEqual(inMib(2 ** 36), [8192, 256, 256, 64]);
+  assert.deepEqual(inMib(2 ** 36), [16384, 256, 256, 64]);
 });
