@@ -207,6 +207,13 @@ const CASES: Record<string, (place: Place, major: number) => Promise<void>> = {
     await place.remove();
     assert.deepEqual(Object.keys(await place.uids()), ["settings"]);
   },
+  async kubectl(place) {
+    await place.install([{ ...SETTINGS, data: { a: "1" } }]);
+    const corrected = JSON.stringify({ ...SETTINGS, data: { a: "2" } });
+    await place.kubectl.ok(`apply -n ${place.namespace} -f -`, corrected);
+    await place.remove();
+    assert.deepEqual(await place.uids(), {});
+  },
 };
 
 for (const [major, helm] of HELMS) {

@@ -378,9 +378,11 @@ for (const [name, objects] of Object.entries(RESOLVED)) {
         message: "",
         lastTransitionTime: range.metadata.creationTimestamp,
       };
-      await server.client.update(serviceCidrs, { ...range, status: { conditions: [ready] } }, {
-        subresource: "status",
-      });
+      await server.client.update(
+        serviceCidrs,
+        { ...range, status: { conditions: [ready] } },
+        { subresource: "status" },
+      );
     }
     await server.pass(6);
     assert.deepEqual(await server.problems(), []);
@@ -532,9 +534,11 @@ apiTest("the direct and indirect owners of a claim stay, and others are deleted"
 apiTest("the claim of an ephemeral volume does not keep its workload", async (api) => {
   const server = new Server(api);
   const volumeClaimTemplate = { spec: claim("").spec };
-  const scratch = job("job", {}, {
-    volumes: [{ name: "tmp", ephemeral: { volumeClaimTemplate } }],
-  });
+  const scratch = job(
+    "job",
+    {},
+    { volumes: [{ name: "tmp", ephemeral: { volumeClaimTemplate } }] },
+  );
   await server.write([scratch]);
   const pod = objectOf("v1 Pod", "pod", { spec: scratch.spec.template.spec });
   const owner = await server.create(ownedBy(pod, (await server.find(scratch))!));
@@ -600,7 +604,10 @@ const ONLY_ENV = { name: "main", env: [{ name: "A", value: "1" }] };
 const WRITES: Record<string, [manager: string, type: "apply" | "merge", body: object]> = {
   "stays if a program applies it": ["argocd", "apply", web({}, { image: "b" })],
   "stays after a client-side apply": ["argocd", "merge", { metadata: LAST_APPLIED }],
-  "stays after kubectl apply": ["kubectl-client-side-apply", "merge", { metadata: LAST_APPLIED }],
+  "is deleted after kubectl apply": ["kubectl-client-side-apply", "merge", {
+    metadata: LAST_APPLIED,
+  }],
+  "is deleted after kubectl apply --server-side": ["kubectl", "apply", web({}, { image: "b" })],
   "stays if it has helm's policy": ["kubectl", "merge", {
     metadata: { annotations: { "helm.sh/resource-policy": "keep" } },
   }],
@@ -630,13 +637,18 @@ for (const [name, [fieldManager, type, body]] of Object.entries(WRITES)) {
   });
 }
 
-apiTest("a removed object with only a name stays after a client-side apply", async (api) => {
+apiTest("a removed object with only a name stays for Argo CD, and not for kubectl", async (api) => {
   const server = new Server(api);
   const accounts = ["applied", "other"].map((name) => objectOf("v1 ServiceAccount", name));
   await server.write(accounts);
-  const patch = { type: "application/merge-patch+json", body: { metadata: LAST_APPLIED } } as const;
-  const key = { namespace: "default", name: "applied" };
-  await server.client.patch(serviceAccounts, key, patch, { fieldManager: "argocd" });
+  const apply = (name: string, fieldManager: string, more: object) => {
+    const body = { metadata: { annotations: { ...LAST_APPLIED.annotations, ...more } } };
+    const patch = { type: "application/merge-patch+json", body } as const;
+    const target = { namespace: "default", name };
+    return server.client.patch(serviceAccounts, target, patch, { fieldManager });
+  };
+  await apply("applied", "argocd", { "argocd.argoproj.io/tracking-id": "shop" });
+  await apply("other", "kubectl-client-side-apply", {});
   await server.write([], 60);
   assert.deepEqual(await server.existing(accounts), ["applied"]);
 });
@@ -703,10 +715,11 @@ apiTest("a file is applied although a quota rejects its record", async (api) => 
   const full = await server.client.create(resourceQuotas, quotaOf("0"));
   const status = { hard: { configmaps: "0" }, used: { configmaps: "0" } };
   const target = { namespace: "kube-system", name: "few" };
-  await server.client.patch(resourceQuotas, { ...target, subresource: "status" }, {
-    type: "application/merge-patch+json",
-    body: { status },
-  });
+  await server.client.patch(
+    resourceQuotas,
+    { ...target, subresource: "status" },
+    { type: "application/merge-patch+json", body: { status } },
+  );
   // Without a controller, the quota's status still rejects the record afterwards.
   await assert.rejects(server.write([quotaOf("9")]), /exceeded quota/);
   const { metadata, spec } = await server.client.get(resourceQuotas, target);
