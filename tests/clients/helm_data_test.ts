@@ -3,11 +3,20 @@ import assert from "node:assert/strict";
 import { helmCharts } from "../../agents/addons/helm/helm_chart.ts";
 import type { KubeObject } from "../../agents/api/meta.ts";
 import { configMaps, persistentVolumeClaims, secrets } from "../../agents/api/resources.ts";
+import { networkPolicies } from "../../agents/api/rows/networking.ts";
 import type { Client } from "../../agents/client/client.ts";
 import { observeKeptObjects } from "../../agents/operations/status/kept_objects.ts";
 import { definitionOf } from "../fakes/generic_chart.ts";
 import { GENERIC_TEMPLATE } from "../fakes/helm_model.ts";
-import { chart, claim, hook, objectOf, withMetadata, workload } from "../fakes/manifest_objects.ts";
+import {
+  chart,
+  claim,
+  hook,
+  networkPolicy,
+  objectOf,
+  withMetadata,
+  workload,
+} from "../fakes/manifest_objects.ts";
 import { freePort } from "../free_port.ts";
 import { HELMS, startWithHelm, writeChart } from "../system/charts.ts";
 import { clientOf, Kubectl, makeDataDir } from "../system/cluster.ts";
@@ -84,6 +93,12 @@ class Place {
     }
     delete uids["kube-root-ca.crt"];
     return uids;
+  }
+
+  /** Its NetworkPolicies, each with its number of rules. */
+  async policies(): Promise<readonly string[]> {
+    const { items } = await this.client.list(networkPolicies, { namespace: this.namespace });
+    return items.map(({ metadata, spec }) => `${metadata.name} ${spec.ingress?.length ?? 0}`);
   }
 
   /** The names that `balsa status` lists. */
@@ -182,6 +197,35 @@ const CASES: Record<string, (place: Place, major: number) => Promise<void>> = {
     );
     await place.install(objects);
     assert.deepEqual([await place.uids(), await place.kept()], [before, []]);
+  },
+  /** Its StatefulSet owns a claim, and keeps running. */
+  async isolated(place) {
+    const { metadata, spec } = claim("data");
+    const set = workload(
+      "StatefulSet",
+      "db",
+      {},
+      {
+        volumeClaimTemplates: [{ metadata, spec }],
+        persistentVolumeClaimRetentionPolicy: { whenDeleted: "Delete" },
+      },
+    );
+    const deny = networkPolicy("deny");
+    const [guest, peers] = ["guest", "peers"].map((name) => networkPolicy(name, "db", name));
+    await place.install([set, deny, guest, peers]);
+    await untilPasses(async () => assert("data-db-0" in await place.uids()));
+    await place.install([set, deny, peers]);
+    assert.deepEqual(await place.policies(), ["deny 0", "peers 1"]);
+    await place.remove();
+    assert.deepEqual(await place.policies(), ["deny 0", "peers 1"]);
+    assert.deepEqual(await place.kept(), ["db", "deny", "peers"]);
+    await place.install([set, guest]);
+    assert.deepEqual([await place.policies(), await place.kept()], [["guest 1"], []]);
+    await place.install([guest]);
+    await place.install([]);
+    assert.deepEqual(await place.policies(), ["guest 0"]);
+    await place.install([set, guest]);
+    assert.deepEqual(await place.policies(), ["guest 1"]);
   },
   async stateless(place) {
     await place.install([LOGIN, SETTINGS, workload("Deployment", "web")]);

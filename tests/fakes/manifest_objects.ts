@@ -57,6 +57,20 @@ export function ownedBy(
   return withMetadata(object, { namespace, ownerReferences: [{ apiVersion, kind, name, uid }] });
 }
 
+/**
+ * A NetworkPolicy for incoming connections.
+ * @param app the workload that it selects; absent = all pods
+ * @param from the workload that it allows; absent = none
+ */
+export function networkPolicy(name: string, app?: string, from?: string): KubeObject {
+  const podSelector = app === undefined ? {} : { matchLabels: { app } };
+  const ingress = from === undefined
+    ? []
+    : [{ from: [{ podSelector: { matchLabels: { app: from } } }] }];
+  const spec = { podSelector, policyTypes: ["Ingress"], ingress };
+  return objectOf("networking.k8s.io/v1 NetworkPolicy", name, { spec });
+}
+
 export function hook(object: KubeObject, when: string): KubeObject {
   return withMetadata(object, { annotations: { "helm.sh/hook": when } });
 }

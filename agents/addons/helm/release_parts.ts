@@ -1,6 +1,7 @@
 /** The objects of Helm releases: finds them, and keeps helm from deleting those that must stay. */
 import type { KubeObject } from "../../api/meta.ts";
 import { secrets } from "../../api/resources.ts";
+import { networkPolicies } from "../../api/rows/networking.ts";
 import type { Client } from "../../client/client.ts";
 import { finderOf, listLive, patchUnowned } from "../manifests/cluster_objects.ts";
 import { findHeld, prepareRemoval } from "../manifests/held_data.ts";
@@ -117,6 +118,7 @@ async function findParts(
     const candidates = [
       ...[...(await findHeld(client)).values()].map(({ object }) => object),
       ...await listLive(client, secrets, { namespace: namespaceOf(chart) }),
+      ...await listLive(client, networkPolicies, { namespace: namespaceOf(chart) }),
     ];
     parts.push(...candidates.filter((one) => one !== null && isPartOf(one, chart)));
   }

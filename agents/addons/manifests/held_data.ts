@@ -54,8 +54,8 @@ export async function prepareRemoval(
     }
   }
   const removal = planRemoval(state);
-  for (const [secret, uids] of removal.needed) {
-    await mark(secret, { annotations: { [NEEDED_BY]: uids } }, client);
+  for (const [object, uids] of removal.needed) {
+    await mark(object, { annotations: { [NEEDED_BY]: uids } }, client);
   }
   const marks = { annotations: { [PROTECTED]: origin }, labels: { [PROTECTED]: "true" } };
   for (const one of removal.kept) await mark(one, marks, client);

@@ -1,14 +1,19 @@
 /**
  * PURE. Decides which objects stay when they leave a file or a chart: data, its owners, the Secrets
- * that it needs, and what others have taken over. Only `kubectl delete` deletes those.
+ * that it needs, and what others have taken over. Only `kubectl delete` deletes those. The
+ * NetworkPolicies next to such an owner stay too, and `plan_policies.ts` decides for how long.
  */
 import type { KubeObject } from "../../api/meta.ts";
+import { releaseOf, releaseOfPart } from "../helm/helm_chart.ts";
 import { findApplier } from "./managers.ts";
-import { typeOf } from "./object_reference.ts";
+import { CHART, typeOf } from "./object_reference.ts";
 
 /** Label of an object that stays, and annotation with the file or release that had it. */
 export const PROTECTED = "balsa.dev/protected";
-/** Annotation of a Secret, with the UIDs of claims and volumes. It outlasts their workload. */
+/**
+ * Annotation with UIDs. A Secret has those of claims and volumes, which outlast their workload. A
+ * NetworkPolicy has those of the owners of data that leave together with it.
+ */
 export const NEEDED_BY = "balsa.dev/needed-by";
 export const POLICY = "helm.sh/resource-policy";
 
@@ -34,7 +39,7 @@ export interface Removal {
   /** Others are responsible for them. */
   readonly released: readonly { readonly object: KubeObject; readonly reason: string }[];
   readonly deleted: readonly KubeObject[];
-  /** Secrets with their new value of `NEEDED_BY`. */
+  /** Secrets and NetworkPolicies with their new value of `NEEDED_BY`. */
   readonly needed: ReadonlyMap<KubeObject, string>;
 }
 
@@ -62,11 +67,16 @@ export function planRemoval({ held, leaving, secrets, workloads }: RemovalState)
     [...workloads, ...holders].some((one) =>
       refersTo(one, /secret/i, secret) && storageOf(one).length > 0
     );
+  for (const policy of leaving.filter(isNetworkPolicy)) {
+    const uids = ownersLeavingWith(policy, { held, leaving });
+    if (uids !== null) needed.set(policy, uids.join(" "));
+  }
   const kept = new Map<string, KubeObject>();
   const released: Removal["released"][number][] = [];
   const deleted: KubeObject[] = [];
   for (const object of leaving) {
-    const stays = held.has(uidOf(object)) || (isSecret(object) && isNeeded(object));
+    const stays = held.has(uidOf(object)) || needed.has(object) ||
+      (isSecret(object) && isNeeded(object));
     const made = claims.filter((claim) => hasTemplateOf(object, claim));
     for (const one of [...made, ...stays ? [...heldBy(object), object] : []]) {
       kept.set(uidOf(one), one);
@@ -78,6 +88,42 @@ export function planRemoval({ held, leaving, secrets, workloads }: RemovalState)
     else deleted.push(object);
   }
   return { kept: [...kept.values()], released, deleted, needed };
+}
+
+/** @returns their UIDs; null = the policy can't matter to a kept workload, or others have it */
+function ownersLeavingWith(
+  policy: KubeObject,
+  { held, leaving }: Pick<RemovalState, "held" | "leaving">,
+): readonly string[] | null {
+  const wasKept = NEEDED_BY in (policy.metadata.annotations ?? {});
+  if (findApplier(policy) !== undefined || (hasKeepPolicy(policy) && !wasKept)) return null;
+  const uids = new Set(leaving.map(uidOf));
+  const releases = new Set(leaving.filter((one) => typeOf(one) === CHART).map(releaseOf));
+  const owners = ownersOfData(held, policy.metadata.namespace!);
+  const together = owners.filter((x) => uids.has(uidOf(x)) || releases.has(releaseOfPart(x) ?? ""));
+  if (together.length === 0 && !wasKept && !owners.some(isMarked)) return null;
+  return together.map(uidOf).sort();
+}
+
+/** The owners of data that can have pods in the namespace. */
+export function ownersOfData(
+  held: ReadonlyMap<string, Holder>,
+  namespace: string,
+): readonly KubeObject[] {
+  return [...held.values()].flatMap(({ data, object }) => {
+    if (object === null || data.includes(object)) return [];
+    const places = [object, ...data].map(({ metadata }) => metadata.namespace);
+    return places.includes(namespace) ? [object] : [];
+  });
+}
+
+/** True if the object stays when it leaves its file or chart. It can have left already. */
+export function isMarked({ metadata }: KubeObject): boolean {
+  return metadata.labels?.[PROTECTED] !== undefined;
+}
+
+export function isNetworkPolicy(object: KubeObject): boolean {
+  return typeOf(object) === "networking.k8s.io/NetworkPolicy";
 }
 
 export function hasKeepPolicy({ metadata }: KubeObject): boolean {
