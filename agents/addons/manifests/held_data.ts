@@ -15,10 +15,10 @@ import {
 } from "../../api/resources.ts";
 import { ApiError } from "../../api/status.ts";
 import type { Client } from "../../client/client.ts";
-import { releaseOfPart } from "../helm/helm_chart.ts";
+import { releaseOf, releaseOfPart } from "../helm/helm_chart.ts";
 import { type Find, finderOf, listLive, mark, rejectionOf } from "./cluster_objects.ts";
 import { isFromManifest } from "./managers.ts";
-import { formatReference, type ObjectReference, typeOf } from "./object_reference.ts";
+import { CHART, formatReference, type ObjectReference, typeOf } from "./object_reference.ts";
 import {
   hasTemplateOf,
   type Holder,
@@ -53,13 +53,23 @@ export async function prepareRemoval(
       state.workloads.push(...all.filter((x) => resource !== pods || !x.metadata.ownerReferences));
     }
   }
-  const removal = planRemoval(state);
+  const removal = planRemoval({ ...state, uninstalled: findUninstalled(leaving, held) });
   for (const [object, uids] of removal.needed) {
     await mark(object, { annotations: { [NEEDED_BY]: uids } }, client);
   }
   const marks = { annotations: { [PROTECTED]: origin }, labels: { [PROTECTED]: "true" } };
   for (const one of removal.kept) await mark(one, marks, client);
   return removal;
+}
+
+/** @returns the holders that belong to the release of a HelmChart in `leaving` */
+function findUninstalled(
+  leaving: readonly KubeObject[],
+  held: ReadonlyMap<string, Holder>,
+): readonly KubeObject[] {
+  const releases = new Set(leaving.filter((one) => typeOf(one) === CHART).map(releaseOf));
+  return [...held.values()].flatMap(({ object }) => object ?? [])
+    .filter((one) => releases.has(releaseOfPart(one) ?? ""));
 }
 
 /**

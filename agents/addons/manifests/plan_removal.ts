@@ -4,9 +4,8 @@
  * NetworkPolicies next to such an owner stay too, and `plan_policies.ts` decides for how long.
  */
 import type { KubeObject } from "../../api/meta.ts";
-import { releaseOf, releaseOfPart } from "../helm/helm_chart.ts";
 import { findApplier } from "./managers.ts";
-import { CHART, typeOf } from "./object_reference.ts";
+import { typeOf } from "./object_reference.ts";
 
 /** Label of an object that stays, and annotation with the file or release that had it. */
 export const PROTECTED = "balsa.dev/protected";
@@ -28,6 +27,8 @@ export interface RemovalState {
   /** They leave together. */
   readonly leaving: readonly KubeObject[];
   readonly held: ReadonlyMap<string, Holder>;
+  /** The holders that leave their release, because its HelmChart is in `leaving`. */
+  readonly uninstalled: readonly KubeObject[];
   /** Of the namespaces of `leaving`: the workloads, and the Secrets of files and charts. */
   readonly workloads: readonly KubeObject[];
   readonly secrets: readonly KubeObject[];
@@ -43,7 +44,8 @@ export interface Removal {
   readonly needed: ReadonlyMap<KubeObject, string>;
 }
 
-export function planRemoval({ held, leaving, secrets, workloads }: RemovalState): Removal {
+export function planRemoval(state: RemovalState): Removal {
+  const { held, leaving, secrets, workloads } = state;
   const holders = [...held.values()].flatMap(({ object }) => object ?? []);
   const claims = holders.filter(({ kind }) => kind === "PersistentVolumeClaim");
   const heldBy = (one: KubeObject) => held.get(one.metadata.uid!)?.data ?? [];
@@ -68,7 +70,7 @@ export function planRemoval({ held, leaving, secrets, workloads }: RemovalState)
       refersTo(one, /secret/i, secret) && storageOf(one).length > 0
     );
   for (const policy of leaving.filter(isNetworkPolicy)) {
-    const uids = ownersLeavingWith(policy, { held, leaving });
+    const uids = ownersLeavingWith(policy, state);
     if (uids !== null) needed.set(policy, uids.join(" "));
   }
   const kept = new Map<string, KubeObject>();
@@ -93,14 +95,13 @@ export function planRemoval({ held, leaving, secrets, workloads }: RemovalState)
 /** @returns their UIDs; null = the policy can't matter to a kept workload, or others have it */
 function ownersLeavingWith(
   policy: KubeObject,
-  { held, leaving }: Pick<RemovalState, "held" | "leaving">,
+  { held, leaving, uninstalled }: RemovalState,
 ): readonly string[] | null {
   const wasKept = NEEDED_BY in (policy.metadata.annotations ?? {});
   if (findApplier(policy) !== undefined || (hasKeepPolicy(policy) && !wasKept)) return null;
-  const uids = new Set(leaving.map(uidOf));
-  const releases = new Set(leaving.filter((one) => typeOf(one) === CHART).map(releaseOf));
+  const uids = new Set([...leaving, ...uninstalled].map(uidOf));
   const owners = ownersOfData(held, policy.metadata.namespace!);
-  const together = owners.filter((x) => uids.has(uidOf(x)) || releases.has(releaseOfPart(x) ?? ""));
+  const together = owners.filter((one) => uids.has(uidOf(one)));
   if (together.length === 0 && !wasKept && !owners.some(isMarked)) return null;
   return together.map(uidOf).sort();
 }
