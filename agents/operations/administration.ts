@@ -5,7 +5,6 @@ import {
   type ClusterMember,
   denoDeps,
   type MembersResponse,
-  type RemoteStoreConfig,
 } from "../../store/client.ts";
 import type { KubeObject } from "../api/meta.ts";
 import { leases } from "../api/resources.ts";
@@ -24,8 +23,6 @@ import { createToken, type ListedToken } from "../start/server/tokens.ts";
 
 /** Servers renew their leases every ten seconds, leaders more often. */
 const FRESH_LEASE_MILLIS = 60_000;
-/** Time limit for the status of one member. */
-const MEMBER_MILLIS = 2_000;
 
 export interface Administration {
   readonly client: Client;
@@ -115,17 +112,6 @@ export async function knownMembers(dataDir: string): Promise<readonly ClusterMem
   const request = { kind: "list", isLocal: true } as const;
   const response = await askMembers(localStore(dataDir), request, storePorts());
   return response.kind === "members" ? response.members : [];
-}
-
-/** True if a member with another cluster's ID responds there. */
-export async function isOtherMemberAt(
-  url: string,
-  id: bigint,
-  tls: RemoteStoreConfig["tls"],
-): Promise<boolean> {
-  const config = { endpoints: [url], tls, requestTimeoutMillis: MEMBER_MILLIS };
-  const response = await askMembers(config, { kind: "list", isLocal: true }, storePorts());
-  return response.kind === "members" && !response.members.some((one) => one.id === id);
 }
 
 /**

@@ -1,8 +1,5 @@
 /** Observes a cluster from one of its servers, for `balsa status`. Changes nothing. */
-import { connect } from "node:net";
 import { join, resolve } from "node:path";
-import type { RemoteStoreConfig } from "../../../store/client.ts";
-import { connectTls, isCertificateError } from "../../../store/base/tls/client.ts";
 import { pemBlocks } from "../../../store/base/tls/pem.ts";
 import { listRecords } from "../../addons/manifests/record_store.ts";
 import type { Problem } from "../../api/diagnose.ts";
@@ -30,7 +27,7 @@ import { readKubeconfig } from "../../start/processes/component.ts";
 import { planCheck } from "../install/plan_check.ts";
 import type { CheckResult } from "../../machine/check_result.ts";
 import { readFacts } from "../install/read_facts.ts";
-import { administer, isOtherMemberAt, knownMembers } from "../administration.ts";
+import { administer } from "../administration.ts";
 import { SERVER_SLICES, serverUrls } from "../../start/server/known_servers.ts";
 import type { SnapshotPlace } from "../snapshots/contract.ts";
 import { readVersion, withVersionAccess } from "../storage_version/change.ts";
@@ -39,6 +36,7 @@ import type { Report } from "../upgrade/orders.ts";
 import { observeKeptObjects } from "./kept_objects.ts";
 import { keptVolumes } from "./kept_volumes.ts";
 import { observeLimits } from "./observe_limits.ts";
+import { observeServers, refuseUnreadyServer } from "./observe_servers.ts";
 import { observeSnapshots } from "./observe_snapshots.ts";
 import {
   type ClusterFacts,
@@ -54,7 +52,6 @@ import { findNodeRecord } from "../../start/node/node_directories.ts";
 import { readCertificates } from "../install/certificates.ts";
 import { expiringAuthority } from "../install/plan_expiry.ts";
 
-const CONNECT_MILLIS = 2_000;
 const OLD_LEASE_MILLIS = 60_000;
 /** Nodes renew their leases every 10 s. */
 const RENEWAL_MILLIS = 12_000;
@@ -108,7 +105,8 @@ export function observeStatus(
     const manifests = remember(CLOCKS_MILLIS, () => listRecords(client).catch(() => []));
     const paths = remember(PATHS_MILLIS, () => observePaths(dataDir));
     try {
-      await Promise.all(followed.map(({ ready }) => ready));
+      await Promise.all(followed.map(({ ready }) => ready))
+        .catch((error) => refuseUnreadyServer(dataDir, error));
       let goesOn = true;
       while (goesOn) {
         const servers = await observeServers(dataDir);
@@ -251,56 +249,6 @@ export async function readNodeLeases(
     latest = await read();
   }
   return latest.filter((lease) => !isDue(lease));
-}
-
-/** Empty if the store is external, or this machine's server does not respond. */
-async function observeServers(dataDir: string): Promise<readonly ObservedServer[]> {
-  const members = await knownMembers(dataDir);
-  const pki = join(dataDir, "pki/etcd");
-  const read = (name: string) => Deno.readTextFile(join(pki, name)).catch(() => undefined);
-  const tls = {
-    ca: await read("ca.crt"),
-    cert: await read("client.crt"),
-    key: await read("client.key"),
-  };
-  return await Promise.all(members.map(async ({ clientUrls, id, name }) => {
-    const url = clientUrls.find((one) => /^https?:/.test(one)) ?? "";
-    // The only member of `balsa up` has no address; it has just responded.
-    const found = url === "" || members.length === 1 ? "member" : await findAt(url, id, tls);
-    return {
-      name: name || id.toString(16),
-      url,
-      answers: found === "member",
-      isForeign: found === "foreign",
-    };
-  }));
-}
-
-type MemberTls = RemoteStoreConfig["tls"];
-type Found = "member" | "foreign" | "silent";
-
-/** @param id expected ID of the member */
-async function findAt(url: string, id: bigint, tls: MemberTls): Promise<Found> {
-  const found = await connectTo(url, tls);
-  const isOther = found === "member" && await isOtherMemberAt(url, id, tls);
-  return isOther ? "foreign" : found;
-}
-
-/** Completes the handshake, because servers log clients that do not. */
-function connectTo(url: string, tls: MemberTls): Promise<Found> {
-  const { hostname, port, protocol } = new URL(url);
-  const target = { host: hostname.replace(/^\[|\]$/g, ""), port: Number(port) };
-  return new Promise((resolve) => {
-    const settle = (found: Found) => {
-      socket.destroy();
-      resolve(found);
-    };
-    const socket = protocol === "https:"
-      ? connectTls(target, tls ?? {}, () => settle("member"))
-      : connect(target, () => settle("member"));
-    socket.setTimeout(CONNECT_MILLIS, () => settle("silent"));
-    socket.on("error", (error) => settle(isCertificateError(error) ? "foreign" : "silent"));
-  });
 }
 
 /**

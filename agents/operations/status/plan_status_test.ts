@@ -114,6 +114,13 @@ Deno.test("each problem has advice", () => {
       /^server b does not respond at https:/,
       /balsa member remove b$/,
     ],
+    // Neither of these two has cost the quorum.
+    [
+      { servers: [SERVER, { ...SILENT, apiProblem: "its API is not ready" }] },
+      /^server b runs, but its API is not ready$/,
+      /its log has the reason/,
+    ],
+    [{ servers: [SERVER, { ...SILENT, isLearner: true }] }, /^server b does not/, /remove b$/],
     [
       { servers: [SERVER, { ...SERVER, name: "c" }, { ...SILENT, isForeign: true }] },
       /^server b at https:\S+ does not respond as a member of this cluster$/,

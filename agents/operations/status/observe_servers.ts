@@ -1,0 +1,112 @@
+/** Checks the store member and the API of each server, for `balsa status`. */
+import { connect } from "node:net";
+import { join } from "node:path";
+import { connectTls, isCertificateError } from "../../../store/base/tls/client.ts";
+import {
+  type ClusterMember,
+  denoDeps,
+  openRemoteStore,
+  type RemoteStoreConfig,
+} from "../../../store/client.ts";
+import { namesClocks } from "../../client/clock_difference.ts";
+import { StartupError } from "../../machine/startup_error.ts";
+import { isStoreRunning } from "../../start/datastore/store_socket.ts";
+import { readKubeconfig } from "../../start/processes/component.ts";
+import { knownMembers } from "../administration.ts";
+import { readinessProblem } from "../upgrade/mailbox.ts";
+import { type ObservedServer, UNREADY_ADVICE } from "./plan_status.ts";
+
+const CONNECT_MILLIS = 2_000;
+const READY_MILLIS = 5_000;
+
+type MemberTls = RemoteStoreConfig["tls"];
+type Found = "member" | "foreign" | "silent";
+
+/** Empty if the store is external, or this machine's server does not respond. */
+export async function observeServers(dataDir: string): Promise<readonly ObservedServer[]> {
+  const members = await knownMembers(dataDir);
+  const pki = join(dataDir, "pki/etcd");
+  const read = (name: string) => Deno.readTextFile(join(pki, name)).catch(() => undefined);
+  const tls = {
+    ca: await read("ca.crt"),
+    cert: await read("client.crt"),
+    key: await read("client.key"),
+  };
+  // The only member has just responded. That of `balsa up` has no address.
+  const isAlone = members.length === 1;
+  return await Promise.all(members.map(async (member): Promise<ObservedServer> => {
+    const { clientUrls, id, isLearner, name, peerUrls } = member;
+    const url = clientUrls.find((one) => /^https?:/.test(one));
+    const found = isAlone ? "member" : await findAt(url, member, members, tls);
+    const server = { name: name || id.toString(16), url: url ?? peerUrls.join(), isLearner };
+    if (found !== "member") return { ...server, answers: false, isForeign: found === "foreign" };
+    const apiProblem = await checkApi(dataDir, isAlone ? undefined : url);
+    return { ...server, answers: apiProblem === undefined, apiProblem };
+  }));
+}
+
+/**
+ * For a failed request to this machine's server. A server that runs must not be started again.
+ * Errors: always rejects.
+ */
+export async function refuseUnreadyServer(dataDir: string, error: Error): Promise<never> {
+  if (namesClocks(error) || !await isStoreRunning(dataDir)) throw error;
+  throw new StartupError(`this machine's server runs, but: ${error.message}`, UNREADY_ADVICE);
+}
+
+/**
+ * All servers have the same port for their API.
+ * @param memberUrl of the server's store member; absent = this machine's server
+ * @returns undefined if it is ready
+ */
+async function checkApi(dataDir: string, memberUrl?: string): Promise<string | undefined> {
+  const options = await readKubeconfig(join(dataDir, "kubeconfig"));
+  const url = new URL(options.server);
+  if (memberUrl !== undefined) url.hostname = new URL(memberUrl).hostname;
+  const server = url.origin;
+  const problem = await readinessProblem({ ...options, server, timeoutMillis: READY_MILLIS });
+  return problem === null ? undefined : `its API at ${server} is not ready`;
+}
+
+/** @param url absent = the member has never started */
+async function findAt(
+  url: string | undefined,
+  expected: ClusterMember,
+  members: readonly ClusterMember[],
+  tls: MemberTls,
+): Promise<Found> {
+  if (url === undefined) return "silent";
+  const found = await connectTo(url, tls);
+  if (found !== "member") return found;
+  const id = await readMemberId(url, tls);
+  if (id === null || id === expected.id) return "member";
+  // Another server of this cluster can have got the address.
+  return members.some((one) => one.id === id) ? "silent" : "foreign";
+}
+
+/** @returns null if it is unknown */
+async function readMemberId(url: string, tls: MemberTls): Promise<bigint | null> {
+  const config = { endpoints: [url], tls, requestTimeoutMillis: CONNECT_MILLIS };
+  const store = await openRemoteStore(config, { ...denoDeps(), log: () => {} });
+  if (!("put" in store)) return null;
+  const { memberId } = store.status();
+  await store.close();
+  return memberId;
+}
+
+/** Completes the handshake, because servers log clients that do not. */
+function connectTo(url: string, tls: MemberTls): Promise<Found> {
+  const { hostname, port, protocol } = new URL(url);
+  const target = { host: hostname.replace(/^\[|\]$/g, ""), port: Number(port) };
+  return new Promise((resolve) => {
+    const settle = (found: Found) => {
+      socket.destroy();
+      resolve(found);
+    };
+    const socket = protocol === "https:"
+      ? connectTls(target, tls ?? {}, () => settle("member"))
+      : connect(target, () => settle("member"));
+    socket.setTimeout(CONNECT_MILLIS, () => settle("silent"));
+    socket.on("error", (error) => settle(isCertificateError(error) ? "foreign" : "silent"));
+  });
+}
