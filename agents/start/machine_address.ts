@@ -5,12 +5,13 @@ import { nodes } from "../api/resources.ts";
 import type { Node } from "../api/types.ts";
 import type { Client } from "../client/client.ts";
 import { machineAddress, type NetworkInterface } from "../kubelet/node/node.ts";
-import type { Clock } from "../machine/clock.ts";
+import { type Clock, sleep } from "../machine/clock.ts";
 import type { Log } from "../machine/log.ts";
 import { serviceUnit } from "../machine/service_manager.ts";
 import type { Part } from "./parts.ts";
 
 const POLL_MILLIS = 5_000;
+const WAIT_POLL_MILLIS = 500;
 
 /**
  * Other machines use the previous address, so a new interface or route does not
@@ -24,6 +25,15 @@ export function keptAddress(
     address === previous && family === "IPv4" && !isLoopback(parseAddress(address)!)
   );
   return isKept ? previous! : machineAddress(interfaces);
+}
+
+/** Like `keptAddress`, but waits while the machine has only the loopback's, without a time limit. */
+export async function waitForAddress(previous: string | undefined, clock: Clock): Promise<string> {
+  for (;;) {
+    const address = keptAddress(previous);
+    if (!isLoopback(parseAddress(address)!)) return address;
+    await sleep(clock, WAIT_POLL_MILLIS);
+  }
 }
 
 /** The address of a node without `--node-ip`. */

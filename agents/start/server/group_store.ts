@@ -14,6 +14,8 @@ import { everyByCalendar } from "../../machine/calendar_timer.ts";
 import { systemClock } from "../../machine/clock.ts";
 import { RENEWAL_POLL_MILLIS } from "../../apiserver/renewal.ts";
 import { equalJson } from "../../api/json_values.ts";
+import { StartupError } from "../../machine/startup_error.ts";
+import { isLoopbackHost } from "../server_address.ts";
 
 const POLL_MILLIS = 200;
 const NOTICE_MILLIS = 10_000;
@@ -120,24 +122,34 @@ export function renewStoreCertificates(
   });
 }
 
-/** Resolves when this member votes and has caught up with a leader, without a time limit. */
+/**
+ * Resolves when this member votes, has caught up with a leader, and is listed with its present URL.
+ * It has no time limit.
+ * Errors: rejects with StartupError if the member can't have that URL, after closing the store.
+ */
 export async function settleMember(
-  { group, store }: ServedStore,
+  served: ServedStore,
   peerUrl: string,
   { log }: { readonly log: Log },
 ): Promise<void> {
-  const id = group.ownId.toString(16);
+  const { group, store } = served;
+  const findOwn = () => group.list().find((one) => one.id === group.ownId);
+  const committed = store.status().raftIndex;
   const started = performance.now();
   let isLogged = false;
   for (;;) {
-    const own = group.list().find((one) => one.id === group.ownId);
-    const hasLeader = store.status().leaderId !== 0n;
-    if (hasLeader && own !== undefined) {
-      if (own.isLearner) await group.change({ ask: "memberPromote", id });
-      else if (own.peerUrls.join() !== peerUrl) {
-        // The machine's address has changed since its last start.
-        await group.change({ ask: "memberUpdate", id, peerUrls: [peerUrl] });
-      } else if (!await isBehind(store)) return;
+    const own = findOwn();
+    const { leaderId, raftAppliedIndex } = store.status();
+    const hasLeader = leaderId !== 0n;
+    // While the member replays its log, its list goes through the cluster's past.
+    if (own !== undefined && raftAppliedIndex >= committed) {
+      if (own.peerUrls.join() !== peerUrl) await publishUrl(served, peerUrl);
+      else if (hasLeader && own.isLearner) {
+        await group.change({ ask: "memberPromote", id: own.id.toString(16) });
+      } else if (hasLeader && !await isBehind(store)) {
+        // The entries that it has missed can have changed its URL.
+        if (findOwn()?.peerUrls.join() === peerUrl) return;
+      }
     }
     if (!isLogged && performance.now() - started > NOTICE_MILLIS) {
       isLogged = true;
@@ -145,6 +157,57 @@ export async function settleMember(
     }
     await new Promise((resolve) => setTimeout(resolve, POLL_MILLIS));
   }
+}
+
+/**
+ * Tries once to change this member's URL. That needs no contact with the leader.
+ * Errors: as `settleMember`.
+ */
+async function publishUrl({ group, store }: ServedStore, peerUrl: string): Promise<void> {
+  try {
+    if (group.list().length > 1) refuseLoopback(peerUrl, group.list());
+    const id = group.ownId.toString(16);
+    const outcome = await group.change({ ask: "memberUpdate", id, peerUrls: [peerUrl] });
+    // "unhealthy" means that another change is under way.
+    if (outcome.kind !== "member" || outcome.reason === "unhealthy") return;
+    const holder = group.list().find((one) =>
+      one.id !== group.ownId && one.peerUrls.includes(peerUrl)
+    );
+    const reason = outcome.reason === "peerUrlExists"
+      ? `it belongs to ${holder?.name ? `server ${holder.name}` : "another server"}`
+      : outcome.reason;
+    throw new StartupError(
+      `the other servers rejected this one's new address ${peerUrl}: ${reason}`,
+      "give this machine an address of its own, which the others can reach, or correct " +
+        "--advertise-address; balsa member list on another server shows their addresses",
+    );
+  } catch (error) {
+    await store.close();
+    throw error;
+  }
+}
+
+/** Error for a member whose address the other servers could not reach. */
+export class LoopbackError extends StartupError {}
+
+/**
+ * Servers on one machine can all have loopback addresses.
+ * Errors: throws LoopbackError if this URL has one, and that of a member does not.
+ */
+export function refuseLoopback(
+  peerUrl: string,
+  members: readonly Pick<ClusterMember, "peerUrls">[],
+): void {
+  if (!isLoopbackUrl(peerUrl)) return;
+  if (members.every(({ peerUrls }) => peerUrls.every(isLoopbackUrl))) return;
+  throw new LoopbackError(
+    `the other servers can't reach this one at ${peerUrl}`,
+    "remove --bind-address and --advertise-address, or set them to an address of the network",
+  );
+}
+
+function isLoopbackUrl(url: string): boolean {
+  return isLoopbackHost(new URL(url).hostname.replace(/^\[|\]$/g, ""));
 }
 
 /** A linearizable read waits for all that the member has missed, but only until its deadline. */

@@ -18,7 +18,7 @@ import { StartupError } from "../../machine/startup_error.ts";
 import { recordStore } from "../datastore/store_presence.ts";
 import { readRemoteCluster, refuseOtherRange } from "../datastore/stored_cluster.ts";
 import { tokenAccess } from "./authority.ts";
-import { type GroupConfig, peerUrlOf } from "./group_store.ts";
+import { type GroupConfig, peerUrlOf, refuseLoopback } from "./group_store.ts";
 import { readJoinToken } from "./join_token.ts";
 import type { Joining } from "./joining.ts";
 import { openKeys, type ServerKeys, writeServerKeys } from "./server_keys.ts";
@@ -81,6 +81,7 @@ export async function joinGroup(request: JoinRequest): Promise<readonly ClusterM
   const ports = denoDeps({ logLevel: "error" });
   const members = listOf(await askGroup(remote, { kind: "list" }, ports));
   const peerUrls = [peerUrlOf(request)];
+  refuseLoopback(peerUrls[0], members);
   // A server that stops after it was added would count for the quorum.
   refuseOtherRange(await readRemoteCluster(remote), request.serviceCidr);
   const former = members.find((one) => one.peerUrls.join() === peerUrls.join());

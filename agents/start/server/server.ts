@@ -5,15 +5,17 @@ import { isUnspecified } from "../../api/ip.ts";
 import { ARCHIVES_DIRECTORY } from "../../apiserver/mod.ts";
 import { systemClock } from "../../machine/clock.ts";
 import { stderrLog } from "../../machine/log.ts";
+import { StartupError } from "../../machine/startup_error.ts";
 import { type ClusterConfig, prepare, runCluster } from "../cluster.ts";
 import { readKubeconfig } from "../processes/component.ts";
 import { type DatastoreTlsFlags, readDatastoreTls } from "../datastore/datastore_tls.ts";
 import { checkAddress } from "../listen_address.ts";
-import { keptAddress, watchAddress } from "../machine_address.ts";
+import { keptAddress, waitForAddress, watchAddress } from "../machine_address.ts";
 import type { RunningCluster } from "../parts.ts";
 import { serverAddress } from "../server_address.ts";
 import { refuseLostStore } from "../datastore/store_presence.ts";
 import { keepNodeName, keptNodeName } from "../node/node_name.ts";
+import { LoopbackError } from "./group_store.ts";
 import { joinGroup, type OwnMember } from "./join_group.ts";
 import { type JoinFlags, noteJoining, readJoining } from "./joining.ts";
 import { refuseOtherCluster } from "./other_cluster.ts";
@@ -45,7 +47,8 @@ export interface ServerConfig
 }
 
 /**
- * A server whose flags name no address keeps that of its last start, and watches it.
+ * A server whose flags name no address keeps that of its last start, and watches it. On a machine
+ * without an address, the only server uses the loopback's, and one of several waits.
  * Errors: rejects with StartupError.
  */
 export async function bringUpServer(
@@ -57,9 +60,32 @@ export async function bringUpServer(
   }
   const previous = await readKubeconfig(join(given.dataDir, "kubeconfig"))
     .then(({ server }) => new URL(server).hostname, () => undefined);
-  const advertiseAddress = keptAddress(previous);
-  const running = await startServer({ ...given, advertiseAddress }, print);
+  try {
+    return await startWatched(given, keptAddress(previous), print);
+  } catch (error) {
+    if (!(error instanceof LoopbackError)) throw error;
+  }
+  stderrLog("warn")(
+    "warn",
+    "waiting until this machine has an IPv4 address at which the other servers can reach it; " +
+      "to use another address, set --advertise-address",
+  );
+  return await startWatched(given, await waitForAddress(previous, systemClock), print);
+}
+
+/** The address can already change while the start waits for a quorum. */
+async function startWatched(
+  given: ServerConfig,
+  advertiseAddress: string,
+  print: (line: string) => void,
+): Promise<RunningCluster> {
   const watch = watchAddress(advertiseAddress, systemClock, stderrLog("warn"));
+  const started = startServer({ ...given, advertiseAddress }, print);
+  const running = await Promise.race([started, watch.failed!]).catch(async (error) => {
+    await watch.stop();
+    throw error;
+  });
+  if (running instanceof Error) throw new StartupError(running.message);
   const stop = async () => {
     await watch.stop();
     await running.stop();
