@@ -36,7 +36,7 @@ import type { Report } from "../upgrade/orders.ts";
 import { observeKeptObjects } from "./kept_objects.ts";
 import { keptVolumes } from "./kept_volumes.ts";
 import { observeLimits } from "./observe_limits.ts";
-import { observeServers, refuseUnreadyServer } from "./observe_servers.ts";
+import { blameStart, observeServers } from "./observe_servers.ts";
 import { observeSnapshots } from "./observe_snapshots.ts";
 import {
   type ClusterFacts,
@@ -105,8 +105,7 @@ export function observeStatus(
     const manifests = remember(CLOCKS_MILLIS, () => listRecords(client).catch(() => []));
     const paths = remember(PATHS_MILLIS, () => observePaths(dataDir));
     try {
-      await Promise.all(followed.map(({ ready }) => ready))
-        .catch((error) => refuseUnreadyServer(dataDir, error));
+      await Promise.all(followed.map(({ ready }) => ready)).catch(blameStart(dataDir));
       let goesOn = true;
       while (goesOn) {
         const servers = await observeServers(dataDir);

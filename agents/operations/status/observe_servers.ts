@@ -8,7 +8,6 @@ import {
   openRemoteStore,
   type RemoteStoreConfig,
 } from "../../../store/client.ts";
-import { namesClocks } from "../../client/clock_difference.ts";
 import { StartupError } from "../../machine/startup_error.ts";
 import { isStoreRunning } from "../../start/datastore/store_socket.ts";
 import { readKubeconfig } from "../../start/processes/component.ts";
@@ -45,13 +44,14 @@ export async function observeServers(dataDir: string): Promise<readonly Observed
   }));
 }
 
-/**
- * For a failed request to this machine's server. A server that runs must not be started again.
- * Errors: always rejects.
- */
-export async function refuseUnreadyServer(dataDir: string, error: Error): Promise<never> {
-  if (namesClocks(error) || !await isStoreRunning(dataDir)) throw error;
-  throw new StartupError(`this machine's server runs, but: ${error.message}`, UNREADY_ADVICE);
+/** For the `catch` of a request to this machine's server: one that runs needs no start. */
+export function blameStart(dataDir: string): (error: Error) => Promise<never> {
+  return async (error) => {
+    // A difference of the clocks has no advice, because its message contains the remedy.
+    const advisesStart = error instanceof StartupError && error.advice !== "";
+    if (!advisesStart || !await isStoreRunning(dataDir)) throw error;
+    throw new StartupError(`this machine's server runs, but: ${error.message}`, UNREADY_ADVICE);
+  };
 }
 
 /**
