@@ -4,8 +4,9 @@ import fc from "fast-check";
 import { moduleOf } from "../../../tests/support/model_runs.ts";
 import { ownFile } from "../../../tests/support/own_tables.ts";
 import { fileOf, runSource, simulateFiles } from "../../../tests/support/simulated_files.ts";
+import { WHOLE_TRACE } from "../../../tests/support/trace_files.ts";
 import { KeptResults } from "../simulate/kept_results.ts";
-import { loadWorkload } from "../workloads/load_workload.ts";
+import { loadWorkload, type WorkloadSource } from "../workloads/load_workload.ts";
 import { findPolicySources } from "./policies/load_policy.ts";
 import { POLICIES } from "./policies/policies.ts";
 import { SeededRandom } from "../random.ts";
@@ -148,4 +149,41 @@ Deno.test("a change of any cell repeats the runs of --resume", async () => {
     }),
     { numRuns: 2 },
   );
+});
+
+Deno.test("one pool of 10,000 CPUs equals the exact recursion of a queue with that many servers", async () => {
+  const servers = 10_000;
+  const random = new SeededRandom(1);
+  const jobs = Array.from(
+    { length: 15_000 },
+    (_, at) => ({ arrival: Math.floor(at / 100), duration: 200 + random.below(400) }),
+  );
+  // Each job takes the server that is free first (Kiefer and Wolfowitz, 1955).
+  const freeAt: number[] = Array(servers).fill(0);
+  let waited = 0;
+  for (const { arrival, duration } of jobs) {
+    const start = Math.max(arrival, freeAt.shift()!);
+    const end = start + duration;
+    waited += start - arrival;
+    freeAt.splice(freeAt.findLastIndex((other) => other <= end) + 1, 0, end);
+  }
+  const nodes = fileOf("nodes.csv", ["sn,cpu_milli,memory_mib", `pool,${1000 * servers},1024`]);
+  const rows = jobs.map(({ arrival, duration }) => `${arrival},${duration},1`);
+  const pods = fileOf("jobs.csv", ["arrival,duration,cpus", ...rows]);
+  const lines = jobs.map(({ arrival, duration }, at) =>
+    `${at + 1} ${arrival} 0 ${duration} 1 -1 -1 1 -1 -1 1 1 1 -1 -1 -1 -1 -1`
+  );
+  const paths = [fileOf("pool.swf", [`; MaxProcs: ${servers}`, ...lines])];
+  const sources: WorkloadSource[] = [
+    { kind: "tables", nodes, pods },
+    { kind: "trace", paths, options: WHOLE_TRACE },
+    { kind: "trace", paths, options: WHOLE_TRACE, nodes },
+  ];
+  for (const source of sources) {
+    for (const run of await runSource(source, { policies: ["fifo", "default"] })) {
+      const { waitingSeconds, makespanSeconds } = run.jobs!;
+      const total = Math.round(waitingSeconds.mean * jobs.length);
+      assert.deepEqual([total, makespanSeconds], [waited, freeAt.at(-1)], run.policy);
+    }
+  }
 });

@@ -103,23 +103,6 @@ export function addGpuNodes(builder: WorkloadBuilder, count: number, model: stri
   }
 }
 
-/**
- * @param capacities the CPUs or GPUs of each node
- * @returns a function that divides a job's amount into pods that fill the largest nodes of which
- *   there are enough, and one pod for the rest. Errors: it throws Unreadable.
- */
-export function wholeNodeSplitter(capacities: readonly number[]): (amount: number) => number[] {
-  const sizes = [...new Set(capacities)].filter(Boolean).sort((a, b) => b - a).map((size) => ({
-    size,
-    slots: capacities.reduce((sum, own) => sum + Math.floor(own / size), 0),
-  }));
-  return (amount) => {
-    const { size = amount } = sizes.find((it) => it.size * it.slots >= amount) ?? {};
-    const length = checkedSize("the number of nodes", Math.ceil(amount / size));
-    return Array.from({ length }, (_, at) => Math.min(size, amount - at * size));
-  };
-}
-
 /** More than any cluster has; it limits the pods of one row. */
 const MAX_JOB_SIZE = 1_000_000;
 

@@ -43,10 +43,7 @@ const SWF = `; Computer: invented
 
 Deno.test("SWF: one node of processors, requested sizes and times, users as tenants", async () => {
   const trace = await readTraceFiles({ "LOG-1996-2.1-cln.swf.gz": gzipSync(SWF) });
-  assert.deepEqual(trace.nodes.map((it) => [it.allocatable.cpuMilli, it.allowedPods]), [[
-    16e3,
-    16,
-  ]]);
+  assert.deepEqual(trace.nodes.map((it) => it.allocatable.cpuMilli), [16e3]);
   assert.deepEqual(rowsOf(trace, SEPTEMBER), [
     "1 user-3 - 6 0 0 100 200",
     "2 - - 4 0 10 50 -",
@@ -231,14 +228,14 @@ Deno.test("sacct: bars in free text, aligned columns, quotes, and no Start", asy
   assert.match(reasonsOf(cut)[0], /^3: the TRES of job 1 are cut off/);
 });
 
-Deno.test("SWF: on the user's nodes, a job that fits on none is a gang", async () => {
+Deno.test("SWF: on the user's nodes, a job is a gang if smaller nodes can hold it", async () => {
   const ownNodes = [4, 2, 2, 2].map((cpus, at) =>
     nodeOf(`n${at}`, { cpuMilli: 1000 * cpus, memoryBytes: 1 })
   );
   const log = [4, 5, 11].map((size) => `${size} 0 0 9 ${size}${" -1".repeat(13)}`).join("\n");
   const trace = await readTraceFiles({ "a.swf": log }, { ...WHOLE_TRACE, ownNodes });
   assert.deepEqual(rowsOf(trace).map((row) => row.slice(0, -8)), [
-    ...["4 - - 4", "5-0 - 5 2", "5-1 - 5 2", "5-2 - 5 1", "11 - - 11"],
+    ...["4-0 - 4 2", "4-1 - 4 2", "5-0 - 5 2", "5-1 - 5 2", "5-2 - 5 1", "11 - - 11"],
   ]);
   assert.doesNotMatch(trace.assumptions!.join(), /one node/);
 });

@@ -1,23 +1,29 @@
 /** A table with one row per job: its arrival, its duration, and its GPUs or CPUs. */
 import { GPU_MILLI } from "../../../../scheduler/mod.ts";
 import { StartupError } from "../../../machine/startup_error.ts";
-import { checkedSize, parseDateAndTime, wholeNodeSplitter } from "./batch_jobs.ts";
-import { ATTRIBUTES, attributesOf, gpuModelsOf, labelReader } from "./own_columns.ts";
+import { checkedSize, parseDateAndTime } from "./batch_jobs.ts";
+import { ATTRIBUTES, attributesOf, checkAmounts, gpuModelsOf, labelReader } from "./own_columns.ts";
+import { type Splitter, wholeNodeSplitter } from "./split_job.ts";
 import { type Row, type TableLayout, tableWithHeader, Unreadable } from "./table.ts";
 import type { TraceInput } from "./trace_format.ts";
-import { gpuDemandOf, MEBIBYTE, type TracedPod } from "./workload_builder.ts";
+import { type Amounts, gpuDemandOf, MEBIBYTE, type TracedPod } from "./workload_builder.ts";
 
 const inSeconds = (...names: string[]) => names.flatMap((it) => [it, `${it}_s`, `${it}_seconds`]);
 
 const WHOLE_NODES = "a job with more GPUs or CPUs than a node has is a gang that fills whole " +
-  "nodes; the column pods divides it otherwise";
+  "nodes, from the smallest up; the column pods divides it otherwise";
+
+const AMOUNTS = ["gpus", "cpus", "cpu_milli", "memory_mib"];
 
 export const JOBS: TableLayout = {
-  ...tableWithHeader("jobs", ["arrival", "duration"], [
-    ...["gpus", "name", "pods", "cpus", "cpu_milli", "memory_mib", "gpu_spec", "gpu_milli"],
-    ...["max_pods", "resize_cost"],
-    ...ATTRIBUTES,
-  ]),
+  ...tableWithHeader(
+    "jobs",
+    ["arrival", "duration"],
+    [...["gpus", "name", "pods", "cpus", "cpu_milli", "memory_mib", "gpu_spec", "gpu_milli"], ...[
+      "max_pods",
+      "resize_cost",
+    ], ...ATTRIBUTES],
+  ),
   synonyms: {
     name: ["job_id", "jobid", "job", "id", "job_name", "pod"],
     arrival: inSeconds(
@@ -54,11 +60,12 @@ export function jobReader(input: TraceInput, first: Row, path: string): (row: Ro
   let rows = 0;
   return (row) => {
     const name = row.has("name") ? row.name("name") : `job-${++rows}`;
+    checkAmounts(row, AMOUNTS);
     const job = { ...attributesOf(row), ...timesOf(row), jobLabels: labelsOf(row) };
     const cpuMilli = row.optionalWhole("cpu_milli") ?? 1000 * (row.optionalNumber("cpus") ?? 0);
     const memoryBytes = MEBIBYTE * (row.optionalNumber("memory_mib") ?? 0);
     const gpus = checkedSize("gpus", gpusOf(row));
-    const parts = split(row, gpus, cpuMilli);
+    const parts = split(row, gpus, { cpuMilli, memoryBytes });
     const { maxPods, ...elastic } = elasticityOf(row, parts.length);
     const gang = job.gang || (maxPods > 1 ? builder.newGang(name) : undefined);
     for (let at = 0; at < maxPods; at++) {
@@ -127,20 +134,29 @@ interface Part {
 /** @returns a function that divides the job of a row. Errors: it throws Unreadable. */
 function jobSplitter(
   { builder, ownNodes = builder.nodes }: TraceInput,
-): (row: Row, gpus: number, cpuMilli: number) => Part[] {
-  const byCpus = wholeNodeSplitter(ownNodes.map(({ allocatable }) => allocatable.cpuMilli));
-  const bySpec = new Map<string, (gpus: number) => number[]>();
+): (row: Row, gpus: number, requests: Amounts) => Part[] {
+  const byCpus = wholeNodeSplitter(ownNodes, ({ allocatable }) => allocatable.cpuMilli);
+  const bySpec = new Map<string, Splitter>();
   const byGpus = (row: Row) => {
     const spec = row.text("gpu_spec");
     if (!bySpec.has(spec)) {
       const models = gpuModelsOf(row);
-      const offers = ownNodes.flatMap(({ gpus }) => gpus ?? [])
-        .filter(({ model }) => models.length === 0 || models.includes(model));
-      bySpec.set(spec, wholeNodeSplitter(offers.map(({ count }) => count)));
+      const nodes = ownNodes.filter(({ gpus }) =>
+        models.length === 0 || models.includes(gpus?.model ?? "")
+      );
+      bySpec.set(spec, wholeNodeSplitter(nodes, ({ gpus }) => gpus?.count ?? 0));
     }
     return bySpec.get(spec)!;
   };
-  return (row, gpus, cpuMilli) => {
+  const toWholeNodes = (row: Row, gpus: number, requests: Amounts): Part[] => {
+    if (gpus > 1) {
+      return byGpus(row)(gpus, requests).map((own) => ({ gpus: own, share: own / gpus }));
+    }
+    const { cpuMilli } = requests;
+    if (gpus > 0 || cpuMilli === 0) return [{ gpus, share: 1 }];
+    return byCpus(cpuMilli, requests).map((own) => ({ gpus, share: own / cpuMilli }));
+  };
+  return (row, gpus, requests) => {
     const pods = row.optionalWhole("pods");
     const each = gpus / (pods ?? 1);
     if (pods === 0 || each > 1 && !Number.isInteger(each)) {
@@ -152,11 +168,7 @@ function jobSplitter(
     if (pods !== null) {
       return Array(checkedSize("pods", pods)).fill({ gpus: each, share: 1 / pods });
     }
-    const parts = gpus > 1
-      ? byGpus(row)(gpus).map((own) => ({ gpus: own, share: own / gpus }))
-      : gpus === 0 && cpuMilli > 0
-      ? byCpus(cpuMilli).map((own) => ({ gpus, share: own / cpuMilli }))
-      : [{ gpus, share: 1 }];
+    const parts = toWholeNodes(row, gpus, requests);
     if (parts.length > 1) builder.notes.add(WHOLE_NODES);
     return parts;
   };

@@ -11,7 +11,7 @@ import {
 import type { SimulatedPod } from "../../workload.ts";
 import { checkedSize } from "./batch_jobs.ts";
 import { jobReader, JOBS } from "./job_table.ts";
-import { ATTRIBUTES, attributesOf, gpuModelsOf, labelReader } from "./own_columns.ts";
+import { ATTRIBUTES, attributesOf, checkAmounts, gpuModelsOf, labelReader } from "./own_columns.ts";
 import { doubtsAboutTimes } from "./plausible_times.ts";
 import { type Row, type TableLayout, tableWithHeader, Unreadable } from "./table.ts";
 import { eachRow, type TraceFormat, type TraceInput } from "./trace_format.ts";
@@ -27,11 +27,11 @@ const PRIORITIES =
   "only filter and score evict pods with a lower value; rename the column to read it as a label";
 
 export const OPENB_NODES: TableLayout = {
-  ...tableWithHeader("openb_node_list", ["sn", "cpu_milli", "memory_mib"], [
-    "gpu",
-    "model",
-    "count",
-  ]),
+  ...tableWithHeader(
+    "openb_node_list",
+    ["sn", "cpu_milli", "memory_mib"],
+    ["gpu", "model", "count"],
+  ),
   synonyms: { gpu: ["gpus", "num_gpus", "num_gpu"] },
 };
 
@@ -95,6 +95,7 @@ function nodeReader({ builder }: TraceInput, first: Row, path: string): (row: Ro
   const labelsOf = labelReader(path, { first, own, known: OPENB_NODES.columns }, builder.notes);
   if (!first.has("gpu")) builder.notes.add("without the column gpu, nodes have no GPUs");
   return (row) => {
+    checkAmounts(row, ["gpu"]);
     const count = row.optionalWhole("gpu") ?? 0;
     const gpus = count > 0 && { gpus: { count, model: row.text("model") } };
     const [name, amounts, labels] = [row.name("sn"), amountsOf(row), labelsOf(row)];
@@ -143,6 +144,7 @@ function migAmounts(row: Row): readonly ScalarAmount[] {
 }
 
 function gpuOf(row: Row, notes: Set<string>): GpuDemand | undefined {
+  checkAmounts(row, ["num_gpu"]);
   const [count, given] = [row.optionalWhole("num_gpu") ?? 0, row.optionalWhole("gpu_milli") ?? 0];
   const milli = Math.min(given || GPU_MILLI, GPU_MILLI);
   if (count === 0) {

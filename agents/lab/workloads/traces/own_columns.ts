@@ -34,6 +34,20 @@ export function attributesOf(row: Row): Partial<TracedPod> {
   };
 }
 
+/**
+ * Only an empty amount is 0: `NaN` can be a failed computation.
+ * Errors: throws Unreadable.
+ */
+export function checkAmounts(row: Row, columns: readonly string[]): void {
+  for (const column of columns) {
+    const text = row.text(column);
+    if (text === "" || row.optionalNumber(column) !== null) continue;
+    throw new Unreadable(
+      `${column} is ${JSON.stringify(text)}; set a number, or leave it empty for 0`,
+    );
+  }
+}
+
 function isSpot(text: string): boolean {
   if (/^(|0|false|no)$/i.test(text)) return false;
   if (/^(1|true|yes)$/i.test(text)) return true;

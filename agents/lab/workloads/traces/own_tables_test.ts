@@ -83,6 +83,14 @@ Deno.test("GPUs without a share are whole, and a share without GPUs is rejected"
   await assert.rejects(load(POD, "b,1,1,0,500"), /line 2: num_gpu is 0 and gpu_milli is 500/);
 });
 
+Deno.test("NaN is no amount", async () => {
+  for (const column of ["gpus", "cpus", "cpu_milli", "memory_mib"]) {
+    const loaded = load(`arrival,duration,${column}`, "0,1,1", "0,1,NaN");
+    await assert.rejects(loaded, new RegExp(`line 3: ${column} is "NaN"; set a number`));
+  }
+  await assert.rejects(load(POD, "a,1,1,NaN,0"), /line 2: num_gpu is "NaN"/);
+});
+
 Deno.test("arrival and duration are the times of pods, unless the table has openb's", async () => {
   const timesOf = async (...lines: string[]) =>
     (await load(...lines)).pods.flatMap((it) => [it.arrivalMillis, it.durationMillis, it.labels]);
@@ -190,11 +198,11 @@ Deno.test("a job has its share and its time limit; empty amounts and clock times
   );
   assert.deepEqual(
     pods.map((it) => [it.arrivalMillis, gpuMilliOf(it), it.durationMillis, it.estimateMillis]),
-    [[0, 500, 3_600_000, undefined], [1000, 0, 60_000, 60_000], [2000, 1000, 86_400_000, 5000], [
-      3000,
-      0,
-      9000,
-      undefined,
-    ]],
+    [
+      [0, 500, 3_600_000, undefined],
+      [1000, 0, 60_000, 60_000],
+      [2000, 1000, 86_400_000, 5000],
+      [3000, 0, 9000, undefined],
+    ],
   );
 });

@@ -1,6 +1,6 @@
 /** Logs whose machine is one pool of processors: on one node, or on the user's nodes. */
 import { StartupError } from "../../../machine/startup_error.ts";
-import { wholeNodeSplitter } from "./batch_jobs.ts";
+import { type Splitter, wholeNodeSplitter } from "./split_job.ts";
 import type { TraceInput } from "./trace_format.ts";
 import { nodeOf, type TracedPod, UNPUBLISHED_MEMORY_BYTES } from "./workload_builder.ts";
 
@@ -14,7 +14,7 @@ export class ProcessorPool {
   /** Processors of the largest job; 0 = there is none. */
   largest = 0;
   readonly #input: TraceInput;
-  readonly #split: (processors: number) => number[];
+  readonly #split: Splitter;
 
   /** Errors: throws StartupError. */
   constructor(input: TraceInput) {
@@ -26,19 +26,25 @@ export class ProcessorPool {
     }
     builder.notes.add(
       ownNodes
-        ? "a processor is a CPU; a job that fits on no node is a gang of pods that fill whole nodes"
+        ? "a processor is a CPU; a job with more than a node has is a gang that fills whole " +
+          "nodes, from the smallest up"
         : "the machine is one node with a CPU for each processor",
     );
-    const all = (ownNodes ?? []).map(({ allocatable }) => Math.floor(allocatable.cpuMilli / 1000));
     this.#input = input;
-    this.#split = wholeNodeSplitter(all);
+    this.#split = wholeNodeSplitter(
+      ownNodes ?? [],
+      ({ allocatable }) => Math.floor(allocatable.cpuMilli / 1000),
+    );
   }
 
   /** Errors: throws Unreadable. */
   addJob({ processors, bytesPerProcessor = 0, name, ...job }: PoolJob): void {
     const { builder, ownNodes } = this.#input;
     this.largest = Math.max(this.largest, processors);
-    const sizes = this.#split(processors);
+    const sizes = this.#split(processors, {
+      cpuMilli: 1000 * processors,
+      memoryBytes: processors * bytesPerProcessor,
+    });
     const gang = sizes.length > 1 ? builder.newGang(name) : undefined;
     for (const [at, cpus] of sizes.entries()) {
       builder.addPod({
@@ -68,6 +74,6 @@ export class ProcessorPool {
       );
     }
     const amounts = { cpuMilli: 1000 * processors, memoryBytes: UNPUBLISHED_MEMORY_BYTES };
-    builder.addNode(nodeOf("machine", amounts, { allowedPods: processors }));
+    builder.addNode(nodeOf("machine", amounts));
   }
 }

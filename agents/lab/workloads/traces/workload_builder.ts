@@ -22,8 +22,8 @@ export const GIBIBYTE = 2 ** 30;
 export const UNPUBLISHED_MEMORY_BYTES = 1024 * GIBIBYTE;
 /** Below the default, 0. */
 const SPOT_PRIORITY = -1;
-/** Traces contain no limit; this is higher than the number of pods on any of their machines. */
-const PODS_PER_NODE = 1001;
+/** Traces don't limit the pods of a node. This is the most that the scheduler counts. */
+const PODS_PER_NODE = 2 ** 30 - 1;
 /** The maximum that fits into a process, including a copy in each thread of an experiment. */
 const MAX_PODS = 10_000_000;
 const RANDOM_STEPS = 2 ** 30;
@@ -299,7 +299,7 @@ export function gpuDemandOf(gpus: number, model: string): GpuDemand | undefined 
   return { count: Math.ceil(gpus), milli, models: model === "" ? [] : [model] };
 }
 
-/** A node with a practically unlimited number of pods. */
+/** A node on which only resources limit the number of pods. */
 export function nodeOf(
   name: string,
   { cpuMilli, memoryBytes, ephemeralBytes = 0, scalars = [] }: Amounts,
