@@ -1,26 +1,32 @@
 /**
  * PURE. The history of pods that controllers created: creation, binding and end. As in a run without
- * controllers, a preempted pod and its replacement count as one pod that starts over.
+ * controllers, a pod that is lost and its replacement count as one pod that starts over. Without a
+ * replacement, it is an unfinished job.
  */
-import type { Pod } from "../../../api/types.ts";
-import { encodeSpec, isEvicted, isFinished } from "../../../kube_scheduler/encode.ts";
+import { isConditionTrue, isPreempted } from "../../../api/conditions.ts";
+import type { Job, Pod } from "../../../api/types.ts";
+import { encodeSpec, isFinished } from "../../../kube_scheduler/encode.ts";
 import { gpuDemandIn } from "../../../../scheduler/mod.ts";
 import { type JobResult, jobResultOf } from "../analysis/job_results.ts";
 import { runMillisOf } from "../../workloads/traces/need_of_controllers.ts";
 
 /** The part of a history that a replacement continues. NaN = it has not happened. */
 interface Times {
+  /** "namespace/name" of its first pod. */
+  readonly name: string;
+  /** The uid of the controller that replaces its pod, or of the pod if it has none. */
+  readonly owner: string;
   readonly gang?: string;
   readonly tenant?: string;
   readonly arrivalMillis: number;
-  /** The arrival, or the last preemption. */
+  /** The arrival, or the last time that it stopped running. */
   pendingMillis: number;
   /** Of the first binding. */
   startMillis: number;
   endMillis: number;
-  /** From the arrival to the binding, and from each preemption to the next binding. */
+  /** From the arrival to the binding, and from each stop to the next binding. */
   waitedMillis: number;
-  /** Of the run that completed; before that, the expected one. null = it never ends, or was deleted. */
+  /** Of the run that completed; before that, the expected one. null = it never ends. */
   durationMillis: number | null;
 }
 
@@ -28,8 +34,10 @@ interface Past {
   readonly times: Times;
   /** null = it is pending. */
   boundMillis: number | null;
+  /** True once the pod no longer stands for `times`, because it completed or is being deleted. */
+  isClosed: boolean;
+  /** True once its containers have stopped. */
   isOver: boolean;
-  isEvicted: boolean;
 }
 
 /** Thousandths times milliseconds. */
@@ -42,8 +50,10 @@ export class PodHistory {
   unplaced = 0;
   readonly #times: Times[] = [];
   readonly #pods = new Map<string, Past>();
-  /** Preempted pods without a replacement, by the uid of their controller. */
-  readonly #preempted = new Map<string, Times[]>();
+  /** Lost pods without a replacement, by their owner. */
+  readonly #replaceable = new Map<string, Times[]>();
+  /** The time at which each node failed, by its name. */
+  readonly #failedMillis = new Map<string, number>();
   /** By PodGroup. Pods that are created after a member has finished form the next job. */
   readonly #waves: Map<string, number>;
   readonly #lost = { lostGpuHours: 0, lostCpuHours: 0 };
@@ -68,85 +78,156 @@ export class PodHistory {
     return this.#times.map((it) => it.endMillis - it.arrivalMillis).filter(Number.isFinite);
   }
 
-  get jobs(): JobResult {
+  /** @param jobs the cluster's Jobs; the pods that they have yet to create are unfinished */
+  result(jobs: readonly Job[]): JobResult {
     const column = (of: (times: Times) => number) => Float64Array.from(this.#times, of);
-    const { pods: _, ...jobs } = jobResultOf(this.#times, {
+    const { pods: _, ...result } = jobResultOf(this.#times, {
       arrivalMillis: column((it) => it.arrivalMillis),
       startMillis: column((it) => it.startMillis),
       endMillis: column((it) => it.endMillis),
       waitedMillis: column((it) => it.waitedMillis),
       stops: new Uint32Array(this.count),
     }, this.#lost);
-    return jobs;
+    const byOwner = Map.groupBy(this.#times, ({ owner }) => owner);
+    let uncreated = 0;
+    for (const job of jobs) {
+      const created = byOwner.get(job.metadata.uid!)?.length ?? 0;
+      uncreated += this.#uncreatedJobsOf(job, created);
+    }
+    if (uncreated === 0) return result;
+    const unfinished = (result.unfinished ?? 0) + uncreated;
+    return { ...result, count: result.count + uncreated, unfinished };
+  }
+
+  /**
+   * Checks that each job has ended, has one pod, or waits for a replacement.
+   * @param pods those in the cluster at the end of the run
+   * @returns "" = that is so
+   */
+  problem(pods: readonly Pod[]): string {
+    const ended = this.#times.filter(({ endMillis }) => !Number.isNaN(endMillis));
+    const accounts = [...ended, ...[...this.#replaceable.values()].flat()];
+    for (const { metadata: { uid, namespace, name } } of pods) {
+      const past = this.#pods.get(uid!);
+      if (past === undefined) return `pod ${namespace}/${name} belongs to no job`;
+      if (!past.isClosed) accounts.push(past.times);
+    }
+    const byJob = Map.groupBy(accounts, (times) => times);
+    for (const times of this.#times) {
+      const count = byJob.get(times)?.length ?? 0;
+      if (count > 1) return `pod ${times.name} is counted ${count} times`;
+      if (count === 0 && times.durationMillis !== null) return `pod ${times.name} is not counted`;
+    }
+    return "";
+  }
+
+  /** The pods of a failed node stop at once, although they are evicted minutes later. */
+  observeNode(name: string, hasFailed: boolean, nowMillis: number): void {
+    if (hasFailed) this.#failedMillis.set(name, nowMillis);
+    else this.#failedMillis.delete(name);
   }
 
   /** @returns whether anything changed */
   observe(pod: Pod, nowMillis: number): boolean {
-    const uid = pod.metadata.uid!;
-    const owner = pod.metadata.ownerReferences?.find(({ controller }) => controller)?.uid ?? "";
-    let past = this.#pods.get(uid);
-    const isNew = past === undefined;
-    if (past === undefined) {
-      const times = this.#preempted.get(owner)?.shift() ?? this.#arrive(pod, nowMillis);
-      past = { times, boundMillis: null, isOver: false, isEvicted: false };
-      this.#pods.set(uid, past);
-      this.unplaced++;
-    }
-    const { times, ...before } = past;
-    if (past.boundMillis === null && pod.spec.nodeName) {
-      past.boundMillis = nowMillis;
-      this.unplaced--;
-      if (Number.isNaN(times.startMillis)) times.startMillis = nowMillis;
-      times.waitedMillis = (times.waitedMillis || 0) + nowMillis - times.pendingMillis;
-    }
-    const ranMillis = nowMillis - (past.boundMillis ?? nowMillis);
-    if (!past.isEvicted && isEvicted(pod)) {
-      past.isEvicted = true;
-      times.pendingMillis = nowMillis;
-      this.#countPreemption(pod, ranMillis);
-      if (owner !== "" && !this.#preempted.has(owner)) this.#preempted.set(owner, []);
-      this.#preempted.get(owner)?.push(times);
-    }
-    // On a node that has failed, it is never removed.
-    if (pod.metadata.deletionTimestamp !== undefined) noteDeletion(past);
-    if (!past.isOver && isFinished(pod)) {
-      past.isOver = true;
-      // A deleted pod did not complete.
-      if (pod.metadata.deletionTimestamp === undefined) {
-        [times.endMillis, times.durationMillis] = [nowMillis, ranMillis];
-        if (times.gang !== undefined && times.gang === this.#gangOf(pod)) {
-          this.#waves.set(groupOf(pod), this.#waves.get(groupOf(pod))! + 1);
-        }
-      }
-    }
-    return isNew || past.boundMillis !== before.boundMillis || past.isOver !== before.isOver;
+    const isNew = !this.#pods.has(pod.metadata.uid!);
+    const past = this.#pods.get(pod.metadata.uid!) ?? this.#add(pod, nowMillis);
+    const isBinding = past.boundMillis === null && Boolean(pod.spec.nodeName);
+    if (isBinding) this.#bind(past, nowMillis);
+    const isEnding = !past.isOver && isFinished(pod);
+    if (isEnding) past.isOver = true;
+    // A deleted pod can stay forever on a node that has failed.
+    const isDeleted = pod.metadata.deletionTimestamp !== undefined;
+    const isStopped = isEnding && pod.status?.phase === "Failed" && isDisrupted(pod);
+    if (isDeleted || isStopped) this.#lose(past, pod, nowMillis);
+    else if (isEnding) this.#complete(past, pod, nowMillis);
+    return isNew || isBinding || isEnding;
   }
 
   /**
-   * A pod was deleted.
+   * A pod was removed.
    * @returns whether it had not ended before
    */
-  forget(uid: string): boolean {
-    const past = this.#pods.get(uid);
-    if (past?.boundMillis === null) this.unplaced--;
-    if (past) noteDeletion(past);
-    this.#pods.delete(uid);
-    return past?.isOver === false;
+  forget(pod: Pod, nowMillis: number): boolean {
+    const past = this.#pods.get(pod.metadata.uid!);
+    if (past === undefined) return false;
+    if (past.boundMillis === null) this.unplaced--;
+    this.#lose(past, pod, nowMillis);
+    this.#pods.delete(pod.metadata.uid!);
+    return !past.isOver;
+  }
+
+  #add(pod: Pod, nowMillis: number): Past {
+    const times = this.#replaceable.get(ownerOf(pod))?.shift() ?? this.#arrive(pod, nowMillis);
+    const past = { times, boundMillis: null, isClosed: false, isOver: false };
+    this.#pods.set(pod.metadata.uid!, past);
+    this.unplaced++;
+    return past;
   }
 
   #arrive(pod: Pod, nowMillis: number): Times {
-    const restarts = (pod.spec.restartPolicy ?? "Always") === "Always";
-    this.#times.push({
-      ...{ gang: this.#gangOf(pod), tenant: pod.metadata.namespace },
-      ...{ arrivalMillis: nowMillis, pendingMillis: nowMillis },
-      ...{
-        startMillis: NaN,
-        endMillis: NaN,
-        waitedMillis: NaN,
-        durationMillis: restarts ? null : runMillisOf(pod),
-      },
-    });
-    return this.#times.at(-1)!;
+    const times = {
+      name: `${pod.metadata.namespace}/${pod.metadata.name}`,
+      owner: ownerOf(pod),
+      gang: this.#gangOf(pod),
+      tenant: pod.metadata.namespace,
+      arrivalMillis: nowMillis,
+      pendingMillis: nowMillis,
+      startMillis: NaN,
+      endMillis: NaN,
+      waitedMillis: NaN,
+      durationMillis: durationOf(pod),
+    };
+    this.#times.push(times);
+    return times;
+  }
+
+  #bind(past: Past, nowMillis: number): void {
+    const { times } = past;
+    past.boundMillis = nowMillis;
+    this.unplaced--;
+    if (past.isClosed) return;
+    if (Number.isNaN(times.startMillis)) times.startMillis = nowMillis;
+    times.waitedMillis = (times.waitedMillis || 0) + nowMillis - times.pendingMillis;
+  }
+
+  #complete(past: Past, pod: Pod, nowMillis: number): void {
+    if (past.isClosed) return;
+    past.isClosed = true;
+    const { times } = past;
+    times.endMillis = nowMillis;
+    times.durationMillis = nowMillis - (past.boundMillis ?? nowMillis);
+    if (times.gang !== undefined && times.gang === this.#gangOf(pod)) {
+      this.#waves.set(groupOf(pod), this.#waves.get(groupOf(pod))! + 1);
+    }
+  }
+
+  /** The pod is deleted or stopped before it has completed. */
+  #lose(past: Past, pod: Pod, nowMillis: number): void {
+    if (past.isClosed) return;
+    past.isClosed = true;
+    const { times, boundMillis } = past;
+    // A rollout or a scale-down removes an endless pod on purpose, so nothing continues it.
+    if (times.durationMillis === null && !isDisrupted(pod)) return;
+    if (isPreempted(pod)) this.preemptions++;
+    if (boundMillis !== null) {
+      const stoppedMillis = this.#failedMillis.get(pod.spec.nodeName!) ?? nowMillis;
+      times.pendingMillis = Math.max(boundMillis, stoppedMillis);
+      this.#countLostWork(pod, times.pendingMillis - boundMillis);
+    }
+    if (!this.#replaceable.has(times.owner)) this.#replaceable.set(times.owner, []);
+    this.#replaceable.get(times.owner)!.push(times);
+  }
+
+  /** @param created the Job's pods so far, without replacements */
+  #uncreatedJobsOf(job: Job, created: number): number {
+    const { completions, parallelism = 1, suspend, template } = job.spec ?? {};
+    if (suspend && created === 0 || isConditionTrue(job.status?.conditions, "Complete")) return 0;
+    const { namespace } = job.metadata;
+    const pod = { ...template, metadata: { ...template?.metadata, namespace } } as Pod;
+    if (durationOf(pod) === null) return 0;
+    const pods = Math.max(0, (completions ?? parallelism) - created);
+    const isGang = this.#waves.has(groupOf(pod));
+    return isGang ? Math.ceil(pods / Math.max(1, parallelism)) : pods;
   }
 
   #gangOf(pod: Pod): string | undefined {
@@ -154,18 +235,27 @@ export class PodHistory {
     return wave === undefined ? undefined : `${groupOf(pod)}#${wave}`;
   }
 
-  #countPreemption(pod: Pod, ranMillis: number): void {
+  #countLostWork(pod: Pod, ranMillis: number): void {
     const spec = encodeSpec(pod);
     const { count = 0, milli = 0 } = gpuDemandIn(spec) ?? {};
-    this.preemptions++;
     this.#lost.lostGpuHours += count * milli * ranMillis / PER_HOUR;
     this.#lost.lostCpuHours += spec.requests.cpuMilli * ranMillis / PER_HOUR;
   }
 }
 
-/** A deleted pod is no unfinished job, unless it was preempted. */
-function noteDeletion({ isEvicted, times }: Past): void {
-  if (!isEvicted && Number.isNaN(times.endMillis)) times.durationMillis = null;
+/** True if the cluster has stopped a pod: by a preemption, an eviction, or the loss of its node. */
+function isDisrupted({ status }: Pod): boolean {
+  return isConditionTrue(status?.conditions, "DisruptionTarget");
+}
+
+function ownerOf({ metadata }: Pod): string {
+  return metadata.ownerReferences?.find(({ controller }) => controller)?.uid ?? metadata.uid!;
+}
+
+/** @returns null if the pod never ends */
+function durationOf(pod: Pod): number | null {
+  const restarts = (pod.spec.restartPolicy ?? "Always") === "Always";
+  return restarts ? null : runMillisOf(pod);
 }
 
 function groupOf({ metadata, spec }: Pod): string {

@@ -16,18 +16,44 @@ Deno.test("each wave of a gang is one job, and so is each pod of another group",
   play("gang", ["a", "b", "c"], [0, 40, 100]);
   play("gang", ["d", "e", "f"], [100, 100, 160]);
   play("basic", ["g", "h"], [160, 160, 180]);
-  const { count, waitingSeconds, completionSeconds } = history.jobs;
+  const { count, waitingSeconds, completionSeconds } = history.result([]);
   assert.deepEqual([count, waitingSeconds.mean, completionSeconds.mean], [4, 10, 50]);
 });
 
-Deno.test("a deleted pod that stays on a failed node is no unfinished job", () => {
-  const history = new PodHistory([]);
-  const metadata = { uid: "a", namespace: "default", annotations: { "balsa.dev/duration": "9m" } };
+function podOf(uid: string): Pod {
+  const metadata = {
+    uid,
+    name: uid,
+    namespace: "default",
+    annotations: { "balsa.dev/duration": "9m" },
+    ownerReferences: [{
+      apiVersion: "batch/v1",
+      kind: "Job",
+      name: "j",
+      uid: "j",
+      controller: true,
+    }],
+  };
   const spec = { containers: [], restartPolicy: "Never", nodeName: "n" };
-  const pod = { metadata, spec, status: { phase: "Running" } } as Pod;
-  history.observe(pod, 0);
-  assert.equal(history.jobs.unfinished, 1);
-  const deletionTimestamp = "2026-01-01T00:06:00Z";
-  history.observe({ ...pod, metadata: { ...metadata, deletionTimestamp } }, 350_000);
-  assert.deepEqual([history.jobs.unfinished, history.jobs.ended], [undefined, 0]);
+  return { metadata, spec, status: { phase: "Running" } } as Pod;
+}
+
+Deno.test("a removed pod is an unfinished job until its replacement has completed", () => {
+  const history = new PodHistory([]);
+  history.observe(podOf("a"), 0);
+  history.forget(podOf("a"), 100_000);
+  assert.equal(history.result([]).unfinished, 1);
+  history.observe(podOf("b"), 110_000);
+  history.observe({ ...podOf("b"), status: { phase: "Succeeded" } }, 650_000);
+  const { count, unfinished, waitingSeconds, completionSeconds } = history.result([]);
+  assert.deepEqual([count, unfinished], [1, undefined]);
+  assert.deepEqual([waitingSeconds.mean, completionSeconds.mean], [10, 650]);
+});
+
+Deno.test("the check at the end of a run finds a pod that vanished, and one without a job", () => {
+  const history = new PodHistory([]);
+  history.observe(podOf("a"), 0);
+  assert.equal(history.problem([podOf("a")]), "");
+  assert.equal(history.problem([]), "pod default/a is not counted");
+  assert.equal(history.problem([podOf("a"), podOf("b")]), "pod default/b belongs to no job");
 });

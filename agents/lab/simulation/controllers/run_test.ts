@@ -57,13 +57,15 @@ async function run(objects: readonly Draft[], hours: number | null, seed = 1): P
   const found = objects.map((object, line) => ({ object: object as never, file: "test", line }));
   const loaded = fromObjects(found);
   assert.deepEqual(loaded.skipped, []);
-  return await runCluster({
+  const result = await runCluster({
     ...loaded,
     limitMillis: hours && hours * HOUR_MILLIS,
     policy: POLICIES[0],
     seed,
     typicalPods: [],
   });
+  assert.equal(result.problem, "");
+  return result;
 }
 
 interface Case {
@@ -129,7 +131,8 @@ const CASES: readonly Case[] = [
       app("DaemonSet", image("agent")),
     ],
     hours: 24,
-    counts: [3 + 3 + 2, 0, 0, 0],
+    // A lost pod and its replacement count as one.
+    counts: [3 + 2, 0, 0, 0],
   },
   {
     title: "a pod with a higher priority preempts another one, which is pending afterwards",
@@ -241,4 +244,78 @@ Deno.test("a pod fails at its activeDeadlineSeconds", async () => {
   const { spec } = template(undefined, { activeDeadlineSeconds: 100 });
   const endless = { apiVersion: "v1", kind: "Pod", metadata: { name: "endless" }, spec };
   assert.equal(Math.round((await run([node("n"), endless], null)).jobs!.makespanSeconds), 100);
+});
+
+/** The first node fails after 100 minutes; the second one joins before that. */
+const FAILING = [node("a", times(undefined, "100m")), node("b", times("10m"))];
+
+Deno.test("the replacement of a pod on a failed node continues its job", async () => {
+  const { jobs, preemptions } = await run([...FAILING, job({}, "2h")], null);
+  const { count, ended, unfinished, completionSeconds, lostCpuHours } = jobs!;
+  assert.deepEqual([count, ended, unfinished, preemptions], [1, 1, undefined, 0]);
+  // The pod is evicted 350 s after the failure, and replaced after the Job's backoff.
+  const delaySeconds = completionSeconds.mean - (100 + 120) * 60;
+  assert(delaySeconds >= 350 && delaySeconds < 450, `${delaySeconds}`);
+  assert.equal(Math.round(60 * lostCpuHours), 100);
+});
+
+const bare = { apiVersion: "v1", kind: "Pod", ...template("2h") };
+const suspended = { ...job({ suspend: true }, "2h"), metadata: { name: "job", ...times("1h") } };
+
+/** The objects, with the numbers of ended and unfinished jobs. */
+const LOSSES: Record<string, readonly [objects: Draft[], ended: number, unfinished: number]> = {
+  "a failed node, without retries": [[...FAILING, job({ backoffLimit: 0 }, "2h")], 0, 1],
+  "a failed node, without a controller": [
+    [...FAILING, { ...bare, metadata: { ...bare.metadata, name: "bare" } }],
+    0,
+    1,
+  ],
+  "the deadline of a Job": [[node("n"), job({ activeDeadlineSeconds: 60 }, "2h")], 0, 1],
+  "the deadline of a Job whose pod is pending": [
+    [node("n"), job({ activeDeadlineSeconds: 60 }, "2h", { nodeSelector: { no: "node" } })],
+    0,
+    1,
+  ],
+  "the deadline of a Job that has more pods to create": [
+    [node("n"), job({ activeDeadlineSeconds: 150, completions: 5 }, "1m")],
+    2,
+    3,
+  ],
+  "a suspension": [[node("n"), job({}, "2h"), suspended], 0, 1],
+};
+
+for (const [cause, [objects, ended, unfinished]] of Object.entries(LOSSES)) {
+  Deno.test(`a job is unfinished after ${cause}`, async () => {
+    const jobs = (await run(objects, null)).jobs!;
+    assert.deepEqual(
+      [jobs.count, jobs.ended, jobs.unfinished],
+      [ended + unfinished, ended, unfinished],
+    );
+  });
+}
+
+Deno.test("a run ends if a Job starves, but not while its retries can succeed", async () => {
+  const urgent = {
+    apiVersion: "scheduling.k8s.io/v1",
+    kind: "PriorityClass",
+    metadata: { name: "urgent" },
+    value: 9,
+  };
+  const containers = [{ name: "c", image: "i:1", resources: { requests: { cpu: "3" } } }];
+  const preemptor = (schedule: string) => ({
+    apiVersion: "batch/v1",
+    kind: "CronJob",
+    metadata: { name: "report" },
+    spec: {
+      schedule,
+      jobTemplate: { spec: job({}, "10m", { containers, priorityClassName: "urgent" }).spec },
+    },
+  });
+  const rules = [{ action: "Ignore", onPodConditions: [{ type: "DisruptionTarget" }] }];
+  const train = job({ podFailurePolicy: { rules } }, "30h", { containers });
+  const starved = await run([node("n"), urgent, train, preemptor("30 */3 * * *")], null);
+  assert.equal(starved.jobs!.unfinished, 1);
+  // The only preemption is on the second day.
+  const retried = await run([node("n"), urgent, train, preemptor("0 5 * * 2")], null);
+  assert.deepEqual([retried.preemptions, retried.jobs!.unfinished], [1, undefined]);
 });
