@@ -79,7 +79,7 @@ Deno.test("the audit counts the bindings that break each rule", () => {
   assert.deepEqual(countsOf(on("aaaaaa")), { NodeResourcesFit: 2 });
   assert.deepEqual(countsOf(on("ab", { nodeSelector: { [ZONE]: "a" } })), { NodeAffinity: 1 });
   assert.deepEqual(countsOf(on("aba", APART)), { InterPodAffinity: 1 });
-  assert.deepEqual(countsOf(on("aaab", SPREAD)), { PodTopologySpread: 2 });
+  assert.deepEqual(countsOf(on("aaab", SPREAD)), { PodTopologySpread: 1 });
   const tainted = node("c", { taints: [{ key: "k", effect: "NoSchedule" }] });
   assert.deepEqual(countsOf([tainted, ...on("ac")]), { TaintToleration: 1 });
   assert.equal(auditOf(on("aaaaa")).violations[0].example, "default/p4 on a: Insufficient cpu");
@@ -142,7 +142,9 @@ Deno.test("bindings that were stored in another order than decided break no spre
 Deno.test("spreading is broken by bindings that were not concurrent with the later ones", () => {
   const events = on("aaabbb", SPREAD);
   assert.equal(auditOf(events, false, null).violations[0].count, 2);
-  const late = events.map((event, at) => ({ ...event, atMicros: at < 3 ? 1 : 50 }));
+  const late = events.map((event, at) =>
+    at < 3 ? event : { ...event, atMicros: 50, createdMicros: 40 }
+  );
   assert.equal(auditOf(late).violations[0].count, 2);
 });
 

@@ -19,6 +19,7 @@ import { gangOf } from "../profiles/addressing.ts";
 import { GPU } from "../workloads/trace_objects.ts";
 import type { HistoryEvent, Wait } from "./history.ts";
 import { GangAudit, type Move } from "./plan_gang_audit.ts";
+import { auditOrder, DEPEND_ON_ORDER } from "./plan_order_audit.ts";
 import { VictimAudit } from "./plan_victim_audit.ts";
 
 export interface AuditInput {
@@ -39,11 +40,6 @@ export interface AuditInput {
   readonly reorderMicros: number | null;
 }
 
-/**
- * The server can store concurrent bindings in another order than that of the decisions. Such a
- * binding breaks these rules only if it still does after those that it can have overtaken.
- */
-const DEPEND_ON_ORDER: ReadonlySet<string> = new Set(["PodTopologySpread", "InterPodAffinity"]);
 const NOTHING = {
   selectors: { services: () => [], controller: () => undefined },
   claims: () => undefined,
@@ -66,11 +62,8 @@ class Replay {
   readonly #nodeNames: ReadonlySet<string | undefined>;
   readonly #gangs = new GangAudit((example) => this.#report("Gang", example));
   readonly #victims: VictimAudit;
-  readonly #suspects: {
-    readonly uid: string;
-    readonly rule: string;
-    readonly dueMicros: number;
-  }[] = [];
+  /** Uids of the pods that broke a rule which depends on the order of bindings. */
+  readonly #suspects = new Set<string>();
   #verdicts = new Uint32Array(0);
   /** Created when the phase begins; its times are microseconds. */
   #meter: ClusterMeter | undefined;
@@ -92,7 +85,6 @@ class Replay {
   apply(event: HistoryEvent): void {
     const { table } = this.#scheduler;
     if (event.atMicros >= this.#input.fromMicros) this.#advance(event.atMicros);
-    this.#checkSuspects(event.kind === "bound" ? event.atMicros : Infinity);
     switch (event.kind) {
       case "node": {
         const row = encodeNode(event.node);
@@ -117,7 +109,7 @@ class Replay {
     const { fromMicros, toMicros } = this.#input;
     const isTimed = this.#input.isTimed || this.#hasEndedPods;
     const meter = this.#advance(toMicros);
-    this.#checkSuspects(Infinity);
+    this.#checkSuspects();
     this.#gangs.finish();
     const state = isTimed ? meter.means() : meter.current();
     const { offered, used, shareMicros } = this.#gpus;
@@ -161,7 +153,7 @@ class Replay {
     const rejections = this.#rejections(row, nodeName);
     for (const [rule, reason] of rejections) {
       if (reorderMicros !== null && DEPEND_ON_ORDER.has(rule)) {
-        this.#suspects.push({ uid: row.uid, rule, dueMicros: atMicros + reorderMicros });
+        this.#suspects.add(row.uid);
       } else this.#report(rule, describe(row, nodeName, reason));
     }
     const gang = gangOf(pod);
@@ -237,16 +229,18 @@ class Replay {
     } else this.#victims.free(node, atMicros);
   }
 
-  #checkSuspects(nowMicros: number): void {
-    const { table } = this.#scheduler;
-    const open = this.#suspects.findIndex(({ dueMicros }) => dueMicros >= nowMicros);
-    for (const { uid, rule } of this.#suspects.splice(0, open < 0 ? Infinity : open)) {
-      const { pod, nodeName } = table.pod(uid)!;
-      table.removePod(uid);
-      const reason = this.#rejections(pod, nodeName).get(rule);
-      table.addPod(pod, nodeName);
-      if (reason !== undefined) this.#report(rule, describe(pod, nodeName, reason));
-    }
+  #checkSuspects(): void {
+    const { events, namespaces, reorderMicros } = this.#input;
+    if (reorderMicros === null || this.#suspects.size === 0) return;
+    auditOrder({
+      events,
+      namespaces,
+      reorderMicros,
+      suspects: this.#suspects,
+      rowOf: (pod) => this.#rowOf(pod),
+      report: (rule, { pod, nodeName }, reason) =>
+        this.#report(rule, describe(pod, nodeName, reason)),
+    });
   }
 
   /** @returns the reasons by plugin; none for a node that was deleted during the binding */
