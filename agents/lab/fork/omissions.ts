@@ -1,4 +1,5 @@
 /** PURE. The parts of a cluster that a fork omits, and their effect on results. */
+import { helmCharts } from "../../addons/helm/helm_chart.ts";
 import type { KubeObject } from "../../api/meta.ts";
 import type { Resource } from "../../api/resource.ts";
 import * as rows from "../../api/resources.ts";
@@ -26,7 +27,10 @@ export function omissionsOf(
 ): Omission[] {
   const namesOf = (...resources: Resource[]) =>
     resources.flatMap((it) => objects.get(it) ?? []).map(({ metadata }) => metadata.name!);
-  const groups = (objects.get(rows.customResourceDefinitions) ?? []).map(({ spec }) => spec.group);
+  // Balsa defines HelmCharts in every cluster, so they are no sign of a third-party controller.
+  const groups = (objects.get(rows.customResourceDefinitions) ?? [])
+    .map(({ spec }) => spec.group)
+    .filter((group) => group !== helmCharts.group);
   const hooks = namesOf(rows.mutatingWebhookConfigurations, rows.validatingWebhookConfigurations);
   const here = (names: readonly string[]) =>
     names.length === 0 ? "" : ` (here: ${listed([...new Set(names)])})`;
