@@ -19,7 +19,7 @@ const SPREAD = "PodTopologySpread";
 export const DEPEND_ON_ORDER: ReadonlySet<string> = new Set([SPREAD, "InterPodAffinity"]);
 
 /** A longer pause between two bindings counts as this part of the window: the machine can stall. */
-const LONGEST_PAUSE = 1 / 10;
+const MAX_PAUSE_SHARE = 1 / 10;
 
 export interface OrderInput {
   readonly events: readonly HistoryEvent[];
@@ -94,7 +94,7 @@ class ReorderedReplay {
   #activeMicrosAt(atMicros: number, previous: Binding | undefined): number {
     if (previous === undefined) return 0;
     // In virtual time, the window is 0 and nothing stalls.
-    const longestMicros = LONGEST_PAUSE * this.#input.reorderMicros || Infinity;
+    const longestMicros = MAX_PAUSE_SHARE * this.#input.reorderMicros || Infinity;
     return previous.activeMicros + Math.min(atMicros - previous.atMicros, longestMicros);
   }
 
