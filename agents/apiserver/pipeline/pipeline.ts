@@ -24,7 +24,7 @@ import { impersonate } from "../auth/impersonate.ts";
 import type { Peer } from "../auth/peers.ts";
 import { webSocketAuthorization } from "../auth/web_socket_token.ts";
 import { BODY_LIMIT_BYTES, PAGE_BODY_BYTES } from "../body_limit.ts";
-import { type ConversionDependencies, convertStored } from "../custom/webhook.ts";
+import { convertStored } from "../custom/webhook.ts";
 import type { FlowControl, Pass } from "../flow/flow_control.ts";
 import {
   type Destination,
@@ -322,7 +322,7 @@ function dispatch(
 const WATCH_SECONDS = 1800;
 
 async function handleWatch(
-  deps: ConversionDependencies,
+  deps: Dependencies,
   request: ApiRequest,
   destination: ResourceDestination,
 ): Promise<ApiResponse> {

@@ -14,6 +14,7 @@ import { deleteObject } from "./delete.ts";
 import { deleteCollection } from "./delete_collection.ts";
 import { getObject } from "./get.ts";
 import { listObjects } from "./list.ts";
+import { checkListRevision } from "./past_lists.ts";
 import { patchObject } from "./patch.ts";
 import { endpointOf } from "./special/endpoints.ts";
 import { getScale, patchScale, updateScale } from "./special/scale.ts";
@@ -21,6 +22,19 @@ import { updateObject } from "./update.ts";
 
 export function perform(deps: Dependencies, call: ApiCall): Promise<VerbResponse> {
   refuseVerb(call);
+  const checked = checkPast(deps, call);
+  if (checked === undefined) return performChecked(deps, call);
+  return checked.then(() => performChecked(deps, call));
+}
+
+/** @returns a Promise only if the check has to wait */
+function checkPast(deps: Dependencies, call: ApiCall): Promise<void> | undefined {
+  if (call.verb === "list") return checkListRevision(deps, call, call.options);
+  if (call.verb === "deletecollection") return checkListRevision(deps, call, call.list);
+  return undefined;
+}
+
+function performChecked(deps: Dependencies, call: ApiCall): Promise<VerbResponse> {
   if (call.resource.custom?.callsWebhook) {
     return performConverted(deps, call, () => performVerb(deps, call));
   }

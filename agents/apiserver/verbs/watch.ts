@@ -17,6 +17,7 @@ import { waitFresh } from "../storage/store_errors.ts";
 import { cacheOf, isCached } from "../cache/lookup.ts";
 import { waitForVersion } from "./get.ts";
 import { malformedVersion } from "./malformed_version.ts";
+import { isSinceCreation, type PastDependencies, resumedRevision } from "./past_lists.ts";
 import { selectionOf } from "./selection.ts";
 
 /** Marks the bookmark that ends the initial events of a watch-list. */
@@ -24,7 +25,7 @@ const INITIAL_EVENTS_END = "k8s.io/initial-events-end";
 
 /** Errors: rejects with ApiError; 410 if the revision is no longer available. */
 export async function watchObjects(
-  deps: Pick<Dependencies, "clock" | "watchCache">,
+  deps: PastDependencies & Pick<Dependencies, "clock">,
   target: CallTarget,
   options: WatchOptions,
   prepare?: Prepare,
@@ -32,7 +33,11 @@ export async function watchObjects(
   const startedMillis = deps.clock.nowMillis();
   refuseBadOptions(options);
   const selection = selectionOf(target, options);
-  const start = await watchStart(deps.watchCache, options);
+  let start = await watchStart(deps.watchCache, options);
+  if (start.kind === "after" && !isSinceCreation(deps, target, start.revision)) {
+    const revision = await resumedRevision(deps, target, options, start.revision);
+    start = { kind: "after", revision };
+  }
   const wantsBookmarks = options.allowWatchBookmarks === true;
   const initialEnd = options.sendInitialEvents === true && wantsBookmarks
     ? bookmarkOf(target.resource, deps.watchCache.revision, { [INITIAL_EVENTS_END]: "true" })
