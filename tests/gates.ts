@@ -44,6 +44,7 @@ export const IN_RELEASE: readonly string[] = [
     "connections",
     "drain",
     "editor",
+    "editor_undo",
     "explain",
     "fork",
     "history",

@@ -4,7 +4,7 @@ import type { Page } from "puppeteer-core";
 import { click, press, shows, visit } from "../../system/browser.ts";
 import type { Kubectl } from "../../system/cluster.ts";
 import { deploymentOf } from "../../system/web_ui_helpers.ts";
-import { TIMEOUT } from "../../until.ts";
+import { TIMEOUT, until } from "../../until.ts";
 import { violationsOf } from "./accessibility.ts";
 import { objectOf, type Operator, operatorTest, pageText } from "./operator.ts";
 
@@ -55,6 +55,7 @@ async function outlasts(operator: Operator): Promise<void> {
   operator.agrees = false;
   await page.evaluate(() => location.reload());
   await press(page, "Sign out");
+  await until(() => questions.length === 3, 20);
   assert.deepEqual(questions, [
     "beforeunload",
     "beforeunload",

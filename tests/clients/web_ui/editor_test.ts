@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { click, edit, press, shows, visit } from "../../system/browser.ts";
 import type { Kubectl } from "../../system/cluster.ts";
 import { deploymentOf } from "../../system/web_ui_helpers.ts";
-import { TIMEOUT } from "../../until.ts";
+import { TIMEOUT, until } from "../../until.ts";
 import { violationsOf } from "./accessibility.ts";
 import {
   duringWrite,
@@ -160,6 +160,7 @@ async function textSurvives(operator: Operator): Promise<void> {
   operator.agrees = false;
   await page.evaluate(() => location.reload());
   await press(page, "Sign out");
+  await until(() => questions.length === 2, 20);
   assert.deepEqual(questions, ["beforeunload", "Sign out? Your unsaved text is lost."]);
   await duringWrite(page, () => press(page, "Save"), () => edit(page, "nginx", "redis"));
   await shows(page, "Saved typed");

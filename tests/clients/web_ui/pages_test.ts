@@ -100,6 +100,7 @@ systemTest(
         await shows(page, /web-\w+-\w+\s+1\/1\s+Running/);
 
         await press(page, "Sign out");
+        await page.waitForSelector("input[type=password]");
         await page.goto("about:blank");
         await page.goto(link);
         await shows(page, "this sign-in link was used already or has expired; run balsa ui");

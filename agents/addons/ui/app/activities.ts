@@ -1,5 +1,9 @@
 /** The state of each action on an object, which lasts until the user dismisses it. */
+import { setLoss } from "./losses.ts";
+
 const STORAGE_KEY = "balsa-activities";
+
+const lossOf = (title: string): string => `"${title}" stops.`;
 
 export interface Progress {
   readonly state: "Running" | "Blocked" | "Stopped" | "Failed" | "Done";
@@ -33,6 +37,7 @@ export class Activities {
     const earlier = this.#all.get(title)?.run;
     if (earlier !== run) earlier?.abort();
     this.#all.set(title, { ...progress, title, run });
+    setLoss(lossOf(title), run !== undefined);
     this.onChange();
   }
 
@@ -49,11 +54,17 @@ export class Activities {
     if (!run.signal.aborted) this.show(title, last);
   }
 
+  /** Ends the running activities, which then show the text. */
+  stopAll(text: string): void {
+    for (const { title } of this.running) this.show(title, { state: "Stopped", text });
+  }
+
   /** Ends and removes activities. */
   dismiss(titles: readonly string[] = [...this.#all.keys()]): void {
     for (const title of titles) {
       this.#all.get(title)?.run?.abort();
       this.#all.delete(title);
+      setLoss(lossOf(title), false);
     }
     this.onChange();
   }

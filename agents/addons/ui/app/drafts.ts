@@ -1,6 +1,7 @@
 /** Typed text, which waits for its user's return from other pages, or after an expired session. */
 import { useReducer } from "preact/hooks";
 import { useShell } from "./context.ts";
+import { setLoss } from "./losses.ts";
 
 export interface Draft {
   readonly text: string;
@@ -11,8 +12,15 @@ export interface Draft {
 /** By user and name. */
 const drafts = new Map<string, Draft>();
 
-export const hasUnsavedText = () => [...drafts.values()].some(({ isUnsaved }) => isUnsaved);
-export const forgetDrafts = () => drafts.clear();
+function noteUnsavedText(): void {
+  const hasUnsavedText = [...drafts.values()].some(({ isUnsaved }) => isUnsaved);
+  setLoss("Your unsaved text is lost.", hasUnsavedText);
+}
+
+export function forgetDrafts(): void {
+  drafts.clear();
+  noteUnsavedText();
+}
 
 export interface DraftSlot<T> {
   /** Also has what was typed since the page was drawn. */
@@ -28,6 +36,7 @@ export function useDraft<T extends Draft>(name: string): DraftSlot<T> {
     set(draft) {
       if (draft === undefined) drafts.delete(key);
       else drafts.set(key, draft);
+      noteUnsavedText();
       redraw(0);
     },
   };

@@ -65,15 +65,16 @@ function followed(kind: string, columns: string[], rows: Cell[][], namespace = "
 
 Deno.test("one pod of each workload and status is read, with the workloads that can be stuck", () => {
   const suspects = suspectsOf([
-    followed("Pod", ["Status"], [["a-1", "Pending"], ["a-2", "Pending"], ["a-3", "Error"], [
-      "b-1",
-      "Running",
-    ]]),
-    followed("Deployment", ["Ready", "Up-to-date"], [["a", "1/1", 1], ["b", "1/1", 1], [
-      "c",
-      "2/2",
-      0,
-    ], ["d", "1/2", 2]]),
+    followed(
+      "Pod",
+      ["Status"],
+      [["a-1", "Pending"], ["a-2", "Pending"], ["a-3", "Error"], ["b-1", "Running"]],
+    ),
+    followed(
+      "Deployment",
+      ["Ready", "Up-to-date"],
+      [["a", "1/1", 1], ["b", "1/1", 1], ["c", "2/2", 0], ["d", "1/2", 2]],
+    ),
     followed("Job", ["Status"], [["done", "Complete"], ["lost", "Failed"]]),
   ]);
   assert.deepEqual(suspects.map(({ count, row }) => `${row.name} ${count}`), [

@@ -20,7 +20,8 @@ import { Help, Search } from "./components/navigation.tsx";
 import { ObjectPage } from "./pages/object_page.tsx";
 import { OverviewPage } from "./pages/overview_page.tsx";
 import { finishIssuerSignIn } from "./data/issuer_sign_in.ts";
-import { forgetDrafts, hasUnsavedText } from "./drafts.ts";
+import { forgetDrafts } from "./drafts.ts";
+import { lossesOfOtherTabs, lossesOfThisTab } from "./losses.ts";
 import { Part } from "./components/part.tsx";
 import { linkTo, parseRoute, type Route } from "./route.ts";
 import { SchedulerPage } from "./pages/scheduler_page.tsx";
@@ -33,11 +34,33 @@ import { retryMillis } from "./data/while_visible.ts";
 const session = new Session();
 const activities = new Activities();
 const NOTICE_MILLIS = 6_000;
+const EXPIRED = "Your session has expired.";
+/** The name of the user whose work this tab has, also after a reload or an expired session. */
+const USER_KEY = "balsa-user";
 
-/** The losses of a user who leaves the page or signs out. */
-function lossesOfLeaving(): string[] {
-  const stopped = activities.running.map(({ title }) => `"${title}" stops.`);
-  return hasUnsavedText() ? [...stopped, "Your unsaved text is lost."] : stopped;
+/** Removes a user's work from this tab, and the rows that the user has read. */
+function forgetWork(): void {
+  forgetLists();
+  forgetDrafts();
+  activities.dismiss();
+}
+
+/** Only the same user continues the work of an earlier session. */
+function beginWorkOf(user: string): void {
+  const former = sessionStorage.getItem(USER_KEY);
+  if (former === user) return;
+  // This also applies after a sign-out, when requests that were under way can leave results.
+  forgetWork();
+  // A new tab continues the charts of earlier tabs.
+  if (former !== null) forgetHistory();
+  sessionStorage.setItem(USER_KEY, user);
+}
+
+/** @returns false if the user would lose work in any tab, and wants to keep it */
+async function confirmSignOut(): Promise<boolean> {
+  const elsewhere = (await lossesOfOtherTabs()).map((loss) => `In another tab: ${loss}`);
+  const losses = [...lossesOfThisTab(), ...elsewhere];
+  return losses.length === 0 || confirm(`Sign out? ${losses.join(" ")}`);
 }
 
 /** A link of `balsa up` contains a code that is valid once. */
@@ -84,25 +107,30 @@ function App() {
   const [offer, setOffer] = useState<Offer | null | undefined>(undefined);
   const [problem, setProblem] = useState<string | null>(null);
   const [lost, setLost] = useState<string | null>(null);
-  const begin = (failures = 0): Promise<void> =>
-    readOffer().then((found) => {
+  const begin = (failures = 0): Promise<void> => {
+    const { token } = session;
+    return readOffer().then((found) => {
+      setLost(null);
+      // The session has ended meanwhile, or another one has begun.
+      if (session.token !== token) return;
+      if (found !== null) beginWorkOf(found.user);
       enterNamespace(found?.local.namespace);
       setOffer(found);
-      setLost(null);
     }, (error) => {
       setLost(`${describeProblem(error)} Trying again.`);
       setTimeout(() => begin(failures + 1), retryMillis(failures));
     });
+  };
   useEffect(() => {
     session.onSignedOut = () => {
-      setProblem("Your session has expired.");
+      activities.stopAll(EXPIRED);
+      setProblem(EXPIRED);
       setOffer(null);
     };
     session.onLeft = () => {
-      forgetLists();
+      forgetWork();
       forgetHistory();
-      forgetDrafts();
-      activities.dismiss();
+      history.replaceState(null, "", "#/");
       setProblem(null);
       setOffer(null);
     };
@@ -125,17 +153,15 @@ function App() {
   }
   if (offer === undefined) return null;
   if (offer === null) return <SignInPage session={session} reason={problem} onSignedIn={begin} />;
-  const signOut = () => {
-    const losses = lossesOfLeaving();
-    if (losses.length > 0 && !confirm(`Sign out? ${losses.join(" ")}`)) return;
-    void session.signOut(setProblem).then(setProblem);
+  const signOut = async () => {
+    if (await confirmSignOut()) setProblem(await session.signOut(setProblem));
   };
   const discoverAgain = () =>
     discover(session).then(
       (resources) => setOffer((last) => last && { ...last, resources }),
       () => {},
     );
-  return <Frame {...{ ...offer, discoverAgain, signOut }} />;
+  return <Frame key={offer.user} {...{ ...offer, discoverAgain, signOut }} />;
 }
 
 interface FrameProps extends Offer {
@@ -240,6 +266,7 @@ function Layout({ route, signOut }: Pick<FrameProps, "signOut"> & { readonly rou
   useEffect(() => {
     document.title = `${route.parts.at(-1) || route.page} – ${cluster} – Balsa`;
     setMenuOpen(false);
+    return () => void (document.title = "Balsa");
   }, [place, cluster]);
   return (
     <div class="frame" data-menu={isMenuOpen} data-fork={Boolean(forks?.current)}>
@@ -315,7 +342,7 @@ function pageOf(route: Route) {
 }
 
 addEventListener("beforeunload", (event) => {
-  if (lossesOfLeaving().length > 0) event.preventDefault();
+  if (lossesOfThisTab().length > 0) event.preventDefault();
 });
 addEventListener("pagehide", () => activities.save(sessionStorage));
 activities.restore(sessionStorage);

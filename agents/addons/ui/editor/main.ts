@@ -2,12 +2,13 @@
  * `<code-editor>`: CodeMirror for YAML, with the members of a text area that the pages use. In a shadow
  * root, CodeMirror adopts its style sheets, which the content security policy allows.
  */
-import { defaultKeymap, history, historyKeymap } from "@codemirror/commands";
+import { defaultKeymap, historyKeymap } from "@codemirror/commands";
 import { yamlLanguage } from "@codemirror/lang-yaml";
 import { foldGutter, HighlightStyle, syntaxHighlighting } from "@codemirror/language";
-import { Compartment, EditorState, Transaction } from "@codemirror/state";
+import { Compartment, EditorState } from "@codemirror/state";
 import { EditorView, highlightActiveLineGutter, keymap, lineNumbers } from "@codemirror/view";
 import { tags } from "@lezer/highlight";
+import { isOutsideChange, outsideChange, undoHistory } from "./outside_changes.ts";
 
 const COLOURS = HighlightStyle.define([
   { tag: tags.propertyName, color: "var(--accent)" },
@@ -27,7 +28,6 @@ const THEME = EditorView.theme({
 class CodeEditor extends HTMLElement {
   readonly #access = new Compartment();
   readonly #view: EditorView;
-  #isSetting = false;
 
   constructor() {
     super();
@@ -35,15 +35,17 @@ class CodeEditor extends HTMLElement {
     // The browser's own event precedes the change of the document.
     root.addEventListener("input", (event) => event.stopPropagation());
     const extensions = [
-      ...[lineNumbers(), foldGutter(), highlightActiveLineGutter(), history(), THEME],
+      ...[lineNumbers(), foldGutter(), highlightActiveLineGutter(), undoHistory, THEME],
       ...[yamlLanguage, syntaxHighlighting(COLOURS), this.#access.of([])],
       keymap.of([...defaultKeymap, ...historyKeymap]),
       EditorView.contentAttributes.of(() => ({
         "aria-label": this.dataset.label ?? "",
         tabindex: "0",
       })),
-      EditorView.updateListener.of(({ docChanged }) => {
-        if (docChanged && !this.#isSetting) this.dispatchEvent(new Event("input"));
+      EditorView.updateListener.of(({ docChanged, transactions }) => {
+        if (docChanged && !transactions.some(isOutsideChange)) {
+          this.dispatchEvent(new Event("input"));
+        }
       }),
     ];
     this.#view = new EditorView({ root, parent: root, extensions });
@@ -57,19 +59,15 @@ class CodeEditor extends HTMLElement {
     return this.#view.state.doc.toString();
   }
 
-  /** Replaces only the part that differs, so that the cursor and the scroll position stay. */
-  set value(given: string) {
-    const [old, text] = [this.value, given.replace(/\r\n?/g, "\n")];
-    const most = Math.min(old.length, text.length);
-    let [from, tail] = [0, 0];
-    while (from < most && old[from] === text[from]) from++;
-    while (from + tail < most && old.at(-1 - tail) === text.at(-1 - tail)) tail++;
-    this.#isSetting = true;
-    this.#view.dispatch({
-      changes: { from, to: old.length - tail, insert: text.slice(from, text.length - tail) },
-      annotations: Transaction.addToHistory.of(false),
-    });
-    this.#isSetting = false;
+  /** Sets a text that the user has not typed; the cursor and the scroll position stay. */
+  set value(text: string) {
+    const transactions = outsideChange(this.#view.state, text.replace(/\r\n?/g, "\n"));
+    for (const transaction of transactions) this.#view.dispatch(transaction);
+  }
+
+  /** Makes a change that the user can undo. */
+  setRangeText(insert: string, from: number, to: number): void {
+    this.#view.dispatch({ changes: { from, to, insert } });
   }
 
   set readOnly(isReadOnly: boolean) {

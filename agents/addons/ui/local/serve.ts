@@ -94,23 +94,26 @@ function pipelineOf(
       backends.map((it) => [`${it.prefix}*`, (call: ApiRequest) => it.handle(call)]),
     ),
   }, () => errorResponse(unknownPath()));
-  return withBodies({ clock: systemClock, log: stderrLog("warn") }, {
-    isPublic,
-    authenticator,
-    async handle(request) {
-      if (isPublic(request)) {
-        const response = await servePage(request, signIn);
-        const isSignOut = request.method === "DELETE" && response.status === 200;
-        if (isSignOut) await Promise.all(backends.map((backend) => backend.signedOut?.(request)));
-        return response;
-      }
-      try {
-        return await route(request);
-      } catch (error) {
-        const problem = error instanceof Error ? error.message : String(error);
-        return errorResponse(error instanceof ApiError ? error : serviceUnavailable(problem));
-      }
+  return withBodies(
+    { clock: systemClock, log: stderrLog("warn") },
+    {
+      isPublic,
+      authenticator,
+      async handle(request) {
+        if (isPublic(request)) {
+          const response = await servePage(request, signIn);
+          const isSignOut = request.method === "DELETE" && response.status === 200;
+          if (isSignOut) await Promise.all(backends.map((backend) => backend.signedOut?.(request)));
+          return response;
+        }
+        try {
+          return await route(request);
+        } catch (error) {
+          const problem = error instanceof Error ? error.message : String(error);
+          return errorResponse(error instanceof ApiError ? error : serviceUnavailable(problem));
+        }
+      },
+      isForwarded: (path) => path.startsWith("/api"),
     },
-    isForwarded: (path) => path.startsWith("/api"),
-  });
+  );
 }

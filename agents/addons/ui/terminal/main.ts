@@ -48,6 +48,7 @@ function connect(): void {
   let reason = "the connection was lost";
   session.onLeft = () => {
     reason = "you have signed out";
+    document.title = "Terminal";
     terminal.reset();
     socket.close();
   };

@@ -44,15 +44,15 @@ export function YamlEditor({ label, readOnly = false, resource, setText, text }:
     ? suggestions(schemas, resource, text, cursor)
     : [];
   const insert = ({ name }: Field) => {
-    const at = cursor!;
-    const typed = placeAt(text, at)!.typed.length;
-    const before = `${text.slice(0, at - typed)}${name}: `;
-    setText(before + text.slice(at));
-    setCursor(before.length);
-    requestAnimationFrame(() => {
-      area.current?.focus();
-      area.current?.setSelectionRange(before.length, before.length);
-    });
+    const editor = area.current!;
+    const from = cursor! - placeAt(text, cursor!)!.typed.length;
+    const inserted = `${name}: `;
+    const end = from + inserted.length;
+    editor.setRangeText(inserted, from, cursor!);
+    editor.setSelectionRange(end, end);
+    editor.focus();
+    setText(editor.value);
+    setCursor(end);
   };
   const follow = () => setCursor(area.current?.selectionStart ?? null);
   if (Area === null) return <div class="yaml" />;

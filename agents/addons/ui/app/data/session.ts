@@ -3,6 +3,13 @@
  * certificate. The token is sent only to that server, and is discarded when the browser closes.
  */
 import { withoutIndent } from "./media_types.ts";
+import {
+  clearTabStorage,
+  hasMissedSignOut,
+  lastSignOut,
+  recordSignOut,
+  watchSignOuts,
+} from "./sign_outs.ts";
 import { retryMillis } from "./while_visible.ts";
 
 const TOKEN_KEY = "balsa-token";
@@ -37,6 +44,18 @@ export interface RequestOptions {
   readonly signal?: AbortSignal;
 }
 
+/** The message with which a tab passes its token to the others. */
+interface TokenOffer {
+  readonly token: string;
+  /** The last sign-out before the message. */
+  readonly signOut: string;
+}
+
+/** A message can wait in a suspended tab until after a sign-out. */
+function isValidOffer(message: TokenOffer | "request"): message is TokenOffer {
+  return message !== "request" && message.signOut === lastSignOut();
+}
+
 export class Session {
   /** Called when the server no longer accepts the token. */
   onSignedOut: () => void = () => {};
@@ -49,12 +68,12 @@ export class Session {
   readonly #tabs = new BroadcastChannel(CHANNEL);
 
   constructor() {
+    this.#obeySignOut();
+    watchSignOuts(() => this.#obeySignOut());
     this.#tabs.onmessage = ({ data }) => {
-      if (data === "request" && this.#token !== null) {
-        this.#tabs.postMessage({ token: this.#token });
-      } else if (data.left) {
-        if (data.left === this.#token) this.#leave();
-      } else if (data.token && this.#hasExpired) {
+      this.#obeySignOut();
+      if (data === "request") this.#offerToken();
+      else if (this.#hasExpired && isValidOffer(data)) {
         this.use(data.token);
         this.onSignedIn();
       }
@@ -73,39 +92,37 @@ export class Session {
   }
 
   /**
-   * Signs out all tabs with this token, and ends the session on the server.
+   * Signs out all tabs of this browser, and ends the session on the server.
    * @param onDelay is called if the server is unavailable; the attempts continue
    * @returns why the credentials are still valid; null if they are not
    */
   async signOut(onDelay: (reason: string) => void): Promise<string | null> {
     const token = this.#token;
     // First, so that other tabs don't report the end of their watches as an expiry.
-    if (token !== null) this.#tabs.postMessage({ left: token });
+    recordSignOut();
     this.#leave();
     if (token === null) return "The browser's client certificate signs in again at the next visit.";
-    const isSession = token.startsWith(SESSION_PREFIX);
-    const staysValid =
-      "This browser no longer has your token. The token stays valid until it expires.";
-    // Also another token can have begun sessions of forks.
-    const headers = { authorization: `Bearer ${token}` };
-    // With `keepalive`, the request is completed although the user closes the tab.
-    const options = { method: "DELETE", headers, keepalive: true, redirect: "error" } as const;
-    for (let failures = 0;; failures++) {
-      const response = await fetch("/ui/sign-in", options).catch(() => null);
-      if (response?.ok || response?.status === 401) return isSession ? null : staysValid;
-      if (response !== null && response.status < 500 && response.status !== 429) {
-        if (!isSession) return staysValid;
-        return "This browser no longer has your token, but the token can stay valid for up to 12 " +
-          `hours: ${(await problemOf(response)).message}`;
-      }
-      if (failures === 0) onDelay(isSession ? NOT_ENDED : staysValid);
-      await new Promise((resolve) => setTimeout(resolve, retryMillis(failures)));
-    }
+    return await endOnServer(token, onDelay);
+  }
+
+  #obeySignOut(): void {
+    if (!hasMissedSignOut()) return;
+    const token = this.#token;
+    this.#leave();
+    // This tab can have another session than the one in which the user has signed out.
+    if (token !== null) void endOnServer(token, () => {});
   }
 
   #leave(): void {
+    clearTabStorage();
     this.use(null);
     this.onLeft();
+  }
+
+  #offerToken(): void {
+    this.#obeySignOut();
+    if (this.#token === null) return;
+    this.#tabs.postMessage({ token: this.#token, signOut: lastSignOut() } satisfies TokenOffer);
   }
 
   /** Takes the token of another tab of this browser, if there is one. */
@@ -113,7 +130,7 @@ export class Session {
     if (this.#token !== null) return;
     const other = new BroadcastChannel(CHANNEL);
     const found = await new Promise<string | null>((resolve) => {
-      other.onmessage = ({ data }) => data.token && resolve(data.token);
+      other.onmessage = ({ data }) => isValidOffer(data) && resolve(data.token);
       other.postMessage("request");
       setTimeout(() => resolve(null), HANDOVER_MILLIS);
     });
@@ -129,7 +146,7 @@ export class Session {
       const { status } = await this.json(path, { method: "POST", body: review });
       const name: string = status.userInfo.username;
       if (name === "system:anonymous") return null;
-      if (this.#token !== null) this.#tabs.postMessage({ token: this.#token });
+      this.#offerToken();
       return name;
     } catch (error) {
       if (error instanceof RequestProblem && [401, 403].includes(error.code)) return null;
@@ -142,12 +159,14 @@ export class Session {
     const { accept, body, contentType = "application/json", method = "GET", signal } = options;
     const headers = new Headers();
     if (accept !== undefined) headers.set("accept", accept);
+    this.#obeySignOut();
     const token = this.#token;
     if (token !== null) headers.set("authorization", `Bearer ${token}`);
     if (body !== undefined) headers.set("content-type", contentType);
     const text = typeof body === "string" ? body : JSON.stringify(body);
     const response = await fetch(path, { method, headers, body: text, signal, redirect: "error" });
     if (response.ok) return response;
+    this.#obeySignOut();
     if (response.status === 401 && token !== null && token === this.#token) {
       this.use(null);
       this.#hasExpired = true;
@@ -164,6 +183,31 @@ export class Session {
 
   async text(path: string, options: RequestOptions = {}): Promise<string> {
     return await (await this.request(path, options)).text();
+  }
+}
+
+/** @returns why the token is still valid; null if it is not */
+async function endOnServer(
+  token: string,
+  onDelay: (reason: string) => void,
+): Promise<string | null> {
+  const isSession = token.startsWith(SESSION_PREFIX);
+  const staysValid =
+    "This browser no longer has your token. The token stays valid until it expires.";
+  // Also another token can have begun sessions of forks.
+  const headers = { authorization: `Bearer ${token}` };
+  // With `keepalive`, the request is completed although the user closes the tab.
+  const options = { method: "DELETE", headers, keepalive: true, redirect: "error" } as const;
+  for (let failures = 0;; failures++) {
+    const response = await fetch("/ui/sign-in", options).catch(() => null);
+    if (response?.ok || response?.status === 401) return isSession ? null : staysValid;
+    if (response !== null && response.status < 500 && response.status !== 429) {
+      if (!isSession) return staysValid;
+      return "This browser no longer has your token, but the token can stay valid for up to 12 " +
+        `hours: ${(await problemOf(response)).message}`;
+    }
+    if (failures === 0) onDelay(isSession ? NOT_ENDED : staysValid);
+    await new Promise((resolve) => setTimeout(resolve, retryMillis(failures)));
   }
 }
 

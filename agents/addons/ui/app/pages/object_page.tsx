@@ -1,6 +1,6 @@
 /** One object: its state, usage, owners and dependents, its text, which can be changed, and events. */
 import type { ComponentChildren } from "preact";
-import { useEffect, useState } from "preact/hooks";
+import { useEffect, useRef, useState } from "preact/hooks";
 import type { KubeObject } from "../../../../api/meta.ts";
 import { ActionBar } from "../components/action_bar.tsx";
 import { useBackKey, useLiveList, useNow, usePaced, useShell } from "../context.ts";
@@ -81,8 +81,11 @@ function useFollowed(target: Target) {
   const list = useLiveList(resource, namespace, { fieldSelector: `metadata.name=${name}` });
   const [row] = list?.view.shown ?? [];
   const [followed, setFollowed] = useState<Followed>({});
-  const onRead = (object: KubeObject | null) =>
+  const shownCount = useRef(0);
+  const onRead = (object: KubeObject | null) => {
+    shownCount.current++;
     setFollowed((last) => ({ object, hasExisted: last.hasExisted || object !== null }));
+  };
   // Reads the object again when a lost connection is back, too.
   const version = usePaced(`${row?.version} ${list?.isComplete} ${list?.problem === null}`);
   useEffect(() => {
@@ -90,7 +93,10 @@ function useFollowed(target: Target) {
     const read = async () => {
       for (let failures = 0; !run.signal.aborted; failures++) {
         try {
+          const countBefore = shownCount.current;
           const object = await readObject(session, target);
+          // The editor has saved meanwhile, so this response can be older than the page.
+          if (shownCount.current !== countBefore) continue;
           return run.signal.aborted || onRead(object);
         } catch (error) {
           if (run.signal.aborted) return;
