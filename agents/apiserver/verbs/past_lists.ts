@@ -14,7 +14,7 @@ import {
   expired,
   tooOldResourceVersion,
 } from "../../api/status.ts";
-import { cacheOf, keyOf } from "../cache/lookup.ts";
+import { cacheOf, isCached, keyOf } from "../cache/lookup.ts";
 import type { Dependencies } from "../dependencies.ts";
 import { encodeKey, parseResourceVersion } from "../registry.ts";
 import { selectedName } from "../requests/request_info.ts";
@@ -71,6 +71,8 @@ export async function resumedRevision(
 ): Promise<number> {
   const first = await laterStart(deps, target, revision, { ...selectors, verb: "watch" });
   if (first === null) return revision;
+  // Only a cache can tell cheaply that nothing would be missed.
+  if (!isCached(target.resource)) throw beforeCreation(target, revision, first);
   await waitFresh(deps.watchCache);
   const { keyPrefix } = selectionOf(target, selectors);
   const replay = cacheOf(deps.watchCache, target.resource)

@@ -130,6 +130,25 @@ apiTest("a watch in a namespace does not replay the changes of its predecessor",
   assert.equal(await firstEvent(api, "tenant", former, watchList), "later");
 });
 
+apiTest("a watch in a namespace does not replay the Events of its predecessor", async (api) => {
+  const report = (name: string) =>
+    create(api, `${TEAM}/events`, name, { involvedObject: { namespace: "team" } });
+  const before = await create(api, "/api/v1/namespaces", "team");
+  await report("former");
+  await api.ask("DELETE", `${TEAM}/events`);
+  const key = new TextEncoder().encode("/registry/namespaces/team");
+  await api.store.deleteRange({ kind: "deleteRange", key });
+  const created = await createTeam(api);
+  await report("own");
+  const firstAfter = async (revision: number) => {
+    const path = `${TEAM}/events?watch=true&resourceVersion=${revision}`;
+    const [{ object }] = await readEvents(await api.ask("GET", path, undefined, as("tenant")), 1);
+    return object;
+  };
+  assert.equal((await firstAfter(before)).code, 410);
+  assert.equal((await firstAfter(created)).metadata.name, "own");
+});
+
 apiTest("a watch resumes from before the first creation of its namespace", async (api) => {
   const before = await create(api, "/api/v1/namespaces/default/configmaps", "other-1");
   await create(api, "/api/v1/namespaces/default/configmaps", "other-2");
