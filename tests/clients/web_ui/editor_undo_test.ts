@@ -65,9 +65,11 @@ async function openNew({ kubectl, page }: Operator, name: string, data: Data): P
 
 async function undoAfterMerge(operator: Operator): Promise<void> {
   const { kubectl, page } = operator;
-  await openNew(operator, "merged", { level: "debug", url: "db-old" });
+  await openNew(operator, "merged", { host: "old", level: "debug", url: "db-old" });
   await typeValue(page, "level", "info");
-  await patch(kubectl, "merged", { url: "db-new" });
+  // The other client changes lines on both sides of the edit.
+  const theirs = { host: "new", url: "db-new" };
+  await patch(kubectl, "merged", theirs);
   await press(page, "Save");
   await press(page, "Merge");
   await editorHas(page, "db-new");
@@ -75,10 +77,10 @@ async function undoAfterMerge(operator: Operator): Promise<void> {
   await editorHas(page, "level: debug\n  url: db-new\n");
   await pressControl(page, "y");
   await save(page);
-  assert.deepEqual(await dataOf(kubectl, "merged"), { level: "info", url: "db-new" });
+  assert.deepEqual(await dataOf(kubectl, "merged"), { ...theirs, level: "info" });
   await pressControl(page, "z");
   await save(page);
-  assert.deepEqual(await dataOf(kubectl, "merged"), { level: "debug", url: "db-new" });
+  assert.deepEqual(await dataOf(kubectl, "merged"), { ...theirs, level: "debug" });
 }
 
 async function undoAfterRewrite(operator: Operator): Promise<void> {
