@@ -93,6 +93,19 @@ for (const [name, move] of Object.entries(MOVES)) {
   });
 }
 
+membersTest("three members that have exchanged all addresses form a quorum", async (members) => {
+  const [a, b, c] = members.urls;
+  const urls = [b, c, a];
+  const all = await Promise.all(urls.map((url, index) => members.start(index, url)));
+  await until(() => all.every((one) => urlsOf(one).join() === urls.join()));
+});
+
+membersTest("two members with swapped addresses form a quorum alone", async (members) => {
+  const [a, b, c] = members.urls;
+  const [first] = await Promise.all([members.start(0, b), members.start(1, a)]);
+  await until(() => urlsOf(first).join() === [b, a, c].join());
+});
+
 membersTest("a start ends if another member still responds at its address", async (members) => {
   const [a, b, c] = members.urls;
   const [first] = await Promise.all([members.start(0, a), members.start(1, b)]);
