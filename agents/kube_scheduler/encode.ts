@@ -196,7 +196,7 @@ function requiredFeatures({ spec }: Pod): string[] {
 }
 
 /** @returns whether the pod is being evicted by preemption */
-export function isEvicted(pod: Pod): boolean {
+function isEvicted(pod: Pod): boolean {
   return pod.metadata.deletionTimestamp !== undefined && isPreempted(pod);
 }
 

@@ -26,11 +26,11 @@ const OPERATIONS = {
   "get-selected": (on) => kubectl(on, "get pods -A -l app=app-0"),
   "describe-pod": (on) => kubectl(on, `describe pod -n ns-0 ${on.pod}`),
   "describe-node": (on) => kubectl(on, `describe node ${on.node}`),
-  "status": (on) => balsa(on, "status", "--once", "--data-dir", on.cluster.process.dataDir),
   "explain": (on) => balsa(on, "explain", "pod", on.pod, "-n", "ns-0"),
   "fork": forkAndDiscard,
   "advise": (on) => balsa(on, "advise", "start", "-n", "ns-0", on.pod),
   "snapshot": saveAndRestore,
+  "status": (on) => balsa(on, "status", "--once", "--data-dir", on.cluster.process.dataDir),
   "drain": (on) => kubectl(on, `drain ${on.node} --ignore-daemonsets --delete-emptydir-data`),
   "rollout": rollOutFirst,
   "services": exposeAll,
@@ -86,29 +86,16 @@ async function balsa({ cluster, directory }: Subject, ...args: string[]): Promis
 
 async function forkAndDiscard(on: Subject): Promise<void> {
   await balsa(on, "fork", "--name", "scale");
-  await balsa(on, "fork", "discard", "scale");
+  await balsa(on, "fork", "discard", "--name", "scale");
 }
 
 async function saveAndRestore(on: Subject): Promise<void> {
-  const saved = join(on.directory, "snapshots");
-  await balsa(
-    on,
-    "snapshot",
-    "save",
-    "--data-dir",
-    on.cluster.process.dataDir,
-    "--snapshot-dir",
-    saved,
-  );
+  const { dataDir } = on.cluster.process;
+  await balsa(on, "snapshot", "save", "--data-dir", dataDir);
+  const saved = join(dataDir, "snapshots");
   const [{ name }] = Deno.readDirSync(saved);
-  await balsa(
-    on,
-    "snapshot",
-    "restore",
-    join(saved, name),
-    "--data-dir",
-    join(on.directory, "restored"),
-  );
+  const restored = join(on.directory, "restored");
+  await balsa(on, "snapshot", "restore", join(saved, name), "--data-dir", restored);
 }
 
 async function rollOutFirst({ cluster }: Subject): Promise<void> {
