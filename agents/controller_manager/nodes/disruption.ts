@@ -5,6 +5,7 @@
  * Source: pkg/controller/nodelifecycle (v1.36), the defaults from cmd/kube-controller-manager.
  */
 import type { Node } from "../../api/types.ts";
+import type { ZoneCount } from "./zone_counts.ts";
 
 /** Named as kube-controller-manager's flags. */
 export interface DisruptionConfig {
@@ -58,11 +59,6 @@ interface Zone {
 /** Interval at which a waiting node checks whether it is next. */
 const RETRY_MILLIS = 100;
 
-export interface NodeReadiness {
-  readonly zone: string;
-  readonly isReady: boolean;
-}
-
 export class Disruption {
   readonly #config: DisruptionConfig;
   readonly #zones = new Map<string, Zone>();
@@ -79,17 +75,11 @@ export class Disruption {
   }
 
   /**
-   * Updates the state of all nodes.
+   * Updates the state of all zones.
+   * @param counts of the zones that have nodes
    * @returns true when the first nodes have recovered after a time without any
    */
-  observe(nodes: Iterable<NodeReadiness>, nowMillis: number): boolean {
-    const counts = new Map<string, { ready: number; lost: number }>();
-    for (const { zone, isReady } of nodes) {
-      let count = counts.get(zone);
-      if (count === undefined) counts.set(zone, count = { ready: 0, lost: 0 });
-      if (isReady) count.ready++;
-      else count.lost++;
-    }
+  observe(counts: ReadonlyMap<string, ZoneCount>, nowMillis: number): boolean {
     const wasTotal = this.#isTotal;
     this.#isTotal = counts.size > 0 && [...counts.values()].every(({ ready }) => ready === 0);
     for (const name of counts.keys()) this.#zoneOf(name);

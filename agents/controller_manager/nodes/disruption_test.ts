@@ -38,8 +38,7 @@ Deno.test("a zone is a node's region and zone, with priority for the older label
 });
 
 /** `ready` nodes that are well and `lost` that aren't, all of one zone. */
-const zone = (name: string, ready: number, lost: number) =>
-  Array.from({ length: ready + lost }, (_, i) => ({ zone: name, isReady: i < ready }));
+const zone = (name: string, ready: number, lost: number) => new Map([[name, { ready, lost }]]);
 
 /** Seconds at which each of a zone's lost nodes has its turn, up to an hour. */
 function turns(disruption: Disruption, lost: number, fromSeconds = 0): number[] {
@@ -65,8 +64,8 @@ Deno.test("evictions: the rate of a zone depends on its state and size", () => {
     ["well: one node each 10 s", zone("a", 7, 3), [0, 10, 20]],
     ["small and largely lost: none", zone("a", 20, 30), []],
     ["large and largely lost: one each 100 s", zone("a", 20, 31), [0, 100, 200]],
-    ["wholly lost, others well", [...zone("a", 0, 3), ...zone("b", 1, 0)], [0, 10, 20]],
-    ["the whole cluster lost: none", [...zone("a", 0, 60), ...zone("b", 0, 3)], []],
+    ["wholly lost, others well", new Map([...zone("a", 0, 3), ...zone("b", 1, 0)]), [0, 10, 20]],
+    ["the whole cluster lost: none", new Map([...zone("a", 0, 60), ...zone("b", 0, 3)]), []],
   ];
   for (const [name, all, times] of table) {
     const disruption = new Disruption();
@@ -215,4 +214,22 @@ Deno.test("evictions: the pods of one lost node are evicted after their tolerati
   assert.deepEqual(cluster.evicted, []);
   cluster.live(100);
   assert.deepEqual(cluster.evicted, ["n1"]);
+});
+
+Deno.test("evictions: after a restart, the first lost node is rated with all nodes of its zone", () => {
+  const nodeOf = (index: number, status: string) => ({
+    metadata: { name: `n${index}` },
+    spec: {},
+    status: { conditions: [{ type: "Ready", status }] },
+  });
+  const evicts = (lost: number) => {
+    const row = nodeLifecycleController();
+    const all = Array.from({ length: 10 }, (_, at) => nodeOf(at, at < lost ? "Unknown" : "True"));
+    const input = { view: memoryView(row, [[nodes, all]]), nowMillis: START };
+    row.plan("n9", input);
+    row.plan("/", input);
+    return JSON.stringify(row.plan("n0", input)).includes("NoExecute");
+  };
+  assert.equal(evicts(1), true);
+  assert.equal(evicts(9), false);
 });

@@ -33,11 +33,11 @@ export const SHORTENED_LEASES: Watch = {
 
 interface Seen {
   /** Renewal and heartbeat as they were last seen. */
-  readonly renewTime: string;
+  renewTime: string;
   readonly heartbeatTime: StatusCondition["lastHeartbeatTime"];
-  readonly sinceMillis: number;
+  sinceMillis: number;
   /** The renewal that the API server had since, if the informer was late. */
-  readonly renewal?: string;
+  renewal: string | undefined;
 }
 
 /** Records the last heartbeat of each node; safe to lose. */
@@ -53,17 +53,26 @@ export class NodeHealth {
     this.#seen.delete(name);
   }
 
+  /** Starts the grace of a Lease's node again, if the Lease was renewed. */
+  noteRenewal({ metadata, spec }: KubeObject, nowMillis: number): void {
+    if (metadata.namespace !== LEASE_NAMESPACE) return;
+    const seen = this.#seen.get(metadata.name!);
+    const renewTime = spec?.renewTime ?? "";
+    if (seen === undefined || seen.renewTime === renewTime) return;
+    seen.renewTime = renewTime;
+    seen.renewal = undefined;
+    seen.sinceMillis = nowMillis;
+  }
+
   /** Every node gets its whole grace again. */
   restart(nowMillis: number): void {
-    for (const [name, seen] of this.#seen) {
-      this.#seen.set(name, { ...seen, sinceMillis: nowMillis });
-    }
+    for (const seen of this.#seen.values()) seen.sinceMillis = nowMillis;
   }
 
   /** Extends every node's grace by a time in which no heartbeat could be observed. */
-  extend(millis: number): void {
-    for (const [name, seen] of this.#seen) {
-      this.#seen.set(name, { ...seen, sinceMillis: seen.sinceMillis + millis });
+  extend(millis: number, nowMillis: number): void {
+    for (const seen of this.#seen.values()) {
+      seen.sinceMillis = Math.min(seen.sinceMillis + millis, nowMillis);
     }
   }
 
@@ -75,12 +84,9 @@ export class NodeHealth {
     const seen = this.#seen.get(name);
     if (seen === undefined || renewal === "") return false;
     if (renewal === seen.renewal || renewal === seen.renewTime) return false;
-    this.#seen.set(name, { ...seen, renewal, sinceMillis: nowMillis });
+    seen.renewal = renewal;
+    seen.sinceMillis = nowMillis;
     return true;
-  }
-
-  isSilent(node: Node, input: PlanInput): boolean {
-    return this.silentInMillis(node, input) < 0;
   }
 
   /** Grace period of a node that has sent heartbeats. */
@@ -101,7 +107,8 @@ export class NodeHealth {
       seen?.renewTime !== renewTime || seen.heartbeatTime !== heartbeatTime ||
       seen.sinceMillis > nowMillis
     ) {
-      this.#seen.set(name, seen = { renewTime, heartbeatTime, sinceMillis: nowMillis });
+      seen = { renewTime, heartbeatTime, sinceMillis: nowMillis, renewal: undefined };
+      this.#seen.set(name, seen);
     }
     if (ready !== undefined) return seen.sinceMillis + this.#graceOf(lease) - nowMillis;
     const created = parseMillis(node.metadata.creationTimestamp);

@@ -1,14 +1,15 @@
 /**
  * PURE. Detects nodes without heartbeats, sets taints from node conditions, and limits the rate of
  * evictions by the health of each zone.
- * A periodic check notes the heartbeats; a healthy node is planned when its grace period would end.
+ * A watch notes the heartbeats. A healthy node is planned when it changes, and when its grace period
+ * would end; each plan updates the counts of its zone.
  * Source: pkg/controller/nodelifecycle (v1.36).
  */
 import { findCondition, isConditionTrue, isReady } from "../../api/conditions.ts";
-import { nodes, pods } from "../../api/resources.ts";
+import { leases, nodes, pods } from "../../api/resources.ts";
 import { formatTime, parseMillis } from "../../api/time.ts";
 import type { KubeObject } from "../../api/meta.ts";
-import type { Action, Call, Controller, PlanInput, Watch } from "../../runtime/controller.ts";
+import type { Action, Call, Controller, PlanInput } from "../../runtime/controller.ts";
 import { statusWrite } from "../../runtime/status_write.ts";
 import type { Node, Pod, StatusCondition, Taint } from "../../api/types.ts";
 import { withPodCondition } from "../pod_state.ts";
@@ -21,6 +22,7 @@ import {
   unknownConditions,
 } from "./node_health.ts";
 import { isSameTaint, NOT_READY, UNREACHABLE } from "./taints.ts";
+import { ZoneCounts } from "./zone_counts.ts";
 import { after, inOrder } from "../../runtime/in_order.ts";
 import { allNamespaces } from "../../runtime/reach.ts";
 
@@ -28,8 +30,6 @@ import { allNamespaces } from "../../runtime/reach.ts";
 export const BY_NODE = "node";
 /** Key of the plan for the whole cluster; no node can have this name. */
 const ALL_NODES = "/";
-/** The nodes whose condition Ready is not True. */
-const NOT_READY_NODES = { index: "not ready", value: "" };
 /** Label of nodes that are ignored when the health of a zone is computed. */
 const EXCLUDED = "node.kubernetes.io/exclude-disruption";
 const POLL_MILLIS = 5_000;
@@ -53,7 +53,7 @@ export function nodeIndex(pod: KubeObject): readonly string[] {
 
 /** The times of the node controller, and how fast it evicts. */
 export interface NodeLifecycleConfig extends HealthConfig, DisruptionConfig {
-  /** Interval at which heartbeats are noted, and the health of zones is computed. Default 5,000. */
+  /** Interval at which the health of zones is computed. Default 5,000. */
   readonly pollMillis?: number;
   /** Interval at which a node that is not ready is checked. Default 5,000. */
   readonly lostPollMillis?: number;
@@ -70,6 +70,9 @@ export const DEFAULT_NODE_LIFECYCLE: NodeLifecycleConfig = {
 interface Monitor {
   readonly health: NodeHealth;
   readonly disruption: Disruption;
+  readonly counts: ZoneCounts;
+  /** False until `counts` has all nodes that existed at the start. */
+  isCounted: boolean;
   /** Nodes that were planned before. */
   readonly met: Set<string>;
   readonly lostPollMillis: number;
@@ -85,9 +88,11 @@ export function nodeLifecycleController(
   config: Partial<NodeLifecycleConfig> = {},
 ): Controller {
   const whole = { ...DEFAULT_NODE_LIFECYCLE, graceMillis, ...config };
-  const monitor = {
+  const monitor: Monitor = {
     health: new NodeHealth(whole),
     disruption: new Disruption(whole),
+    counts: new ZoneCounts(),
+    isCounted: false,
     met: new Set<string>(),
     lostPollMillis: whole.lostPollMillis ?? POLL_MILLIS,
   };
@@ -103,55 +108,57 @@ export function nodeLifecycleController(
     retries: { maxMillis: POLL_MILLIS, perSecond: Infinity },
     watches: [
       { resource: nodes, keysOf: (node) => [node.metadata.name!] },
-      zonesWatch(),
+      // The first node starts the periodic check of the zones.
+      {
+        resource: nodes,
+        keysOf: () => [ALL_NODES],
+        ignoreUpdate: () => true,
+        settleMillis: NEW_NODES_MILLIS,
+      },
       SHORTENED_LEASES,
+      {
+        resource: leases,
+        keysOf: () => [],
+        onChange: ({ object }, { nowMillis }) => monitor.health.noteRenewal(object, nowMillis),
+      },
       { resource: pods, indexes: { [BY_NODE]: nodeIndex } },
     ],
     plan(key, input) {
       // The only server keeps its Lease through a pause, so this state outlasts one.
       const lateMillis = plannedMillis === null ? 0 : input.nowMillis - plannedMillis - pollMillis;
-      if (lateMillis >= PAUSE_MILLIS) monitor.health.extend(lateMillis);
+      if (lateMillis >= PAUSE_MILLIS) monitor.health.extend(lateMillis, input.nowMillis);
       if (key === ALL_NODES || plannedMillis !== null) plannedMillis = input.nowMillis;
       if (key !== ALL_NODES) return planNode(key, input, monitor);
-      checkAll(input, monitor);
+      checkZones(input, monitor);
       return [{ kind: "requeue", afterMillis: pollMillis }];
     },
     call: (name, client) => readRenewal(name as string, client),
   };
 }
 
-/**
- * The first node starts the periodic check of the zones, which reads all nodes. A new or deleted
- * node can change its result only if a node is not ready.
- */
-function zonesWatch(): Watch {
-  let isStarted = false;
-  return {
-    resource: nodes,
-    keysOf(node, view) {
-      const isSame = isStarted && isReady(node) &&
-        view.byIndex(nodes, NOT_READY_NODES).length === 0;
-      isStarted = true;
-      return isSame ? [] : [ALL_NODES];
-    },
-    ignoreUpdate: () => true,
-    settleMillis: NEW_NODES_MILLIS,
-    indexes: {
-      [NOT_READY_NODES.index]: (node) => isReady(node) ? [] : [NOT_READY_NODES.value],
-    },
-  };
+/** The health of the zones sets the rate of evictions. */
+function checkZones(input: PlanInput, monitor: Monitor): void {
+  const { counts, disruption, health } = monitor;
+  if (disruption.observe(counts.zones, input.nowMillis)) {
+    // The nodes' heartbeats can be missing because the control plane was unavailable.
+    health.restart(input.nowMillis);
+  }
 }
 
-/** Notes the heartbeats of the ready nodes. The health of the zones sets the rate of evictions. */
-function checkAll(input: PlanInput, { health, disruption }: Monitor): void {
-  const counted: { zone: string; isReady: boolean }[] = [];
+/** Counts the nodes that still wait for their first plan. */
+function completeCounts(input: PlanInput, monitor: Monitor): void {
+  if (monitor.isCounted) return;
+  monitor.isCounted = true;
   for (const node of input.view.list<Node>(nodes)) {
-    const isWell = isReady(node) && !health.isSilent(node, input);
-    const isCounted = node.metadata.labels?.[EXCLUDED] === undefined;
-    if (isCounted) counted.push({ zone: zoneOf(node), isReady: isWell });
+    if (monitor.met.has(node.metadata.name!)) continue;
+    countNode(node, monitor.health.silentInMillis(node, input), monitor);
   }
-  // The nodes' heartbeats can be missing because the control plane was unavailable.
-  if (disruption.observe(counted, input.nowMillis)) health.restart(input.nowMillis);
+}
+
+function countNode(node: Node, silentInMillis: number, { counts }: Monitor): void {
+  const { labels, name = "" } = node.metadata;
+  if (labels?.[EXCLUDED] !== undefined) return counts.delete(name);
+  counts.set(name, zoneOf(node), isReady(node) && silentInMillis >= 0 ? "ready" : "lost");
 }
 
 /** @param key the node's name. */
@@ -161,10 +168,14 @@ function planNode(key: string, input: PlanInput, monitor: Monitor): Action[] {
   if (node === undefined) {
     health.forget(key);
     disruption.forget(key);
+    monitor.counts.delete(key);
     met.delete(key);
     return [];
   }
   const silentInMillis = health.silentInMillis(node, input);
+  countNode(node, silentInMillis, monitor);
+  // Only a lost node can change the health of a zone, which then depends on all other nodes.
+  if (silentInMillis < 0 || !isReady(node)) completeCounts(input, monitor);
   if (silentInMillis < 0) {
     const conditions = unknownConditions(node, input.nowMillis);
     // The informer of Leases can be late.
@@ -233,7 +244,7 @@ function planEviction(node: Node, input: PlanInput, monitor: Monitor): Eviction 
   let afterMillis = wait();
   if (afterMillis === 0) {
     // Other nodes can have failed since the last check of the cluster.
-    checkAll(input, monitor);
+    checkZones(input, monitor);
     afterMillis = wait();
   }
   if (afterMillis > 0) return { taint: null, afterMillis };

@@ -31,7 +31,8 @@ export function ttlController(): Controller {
   const size: Size = { names: new Set(), step: 0 };
   return {
     name: "ttl-controller",
-    workers: 5,
+    // As many as the node controller has, so that the writes keep up with those of new nodes.
+    workers: 64,
     clusterResources: [nodes],
     // Every update counts: by them all nodes learn of a new size in time.
     watches: [{
