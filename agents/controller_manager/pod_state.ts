@@ -66,5 +66,5 @@ export function untilNextAvailable(
   const waits = pods
     .map((pod) => untilAvailableMillis(pod, { minReadySeconds, nowMillis }) ?? 0)
     .filter((wait) => wait > 0);
-  return waits.length === 0 ? undefined : Math.min(...waits);
+  return waits.length === 0 ? undefined : waits.reduce((least, wait) => Math.min(least, wait));
 }

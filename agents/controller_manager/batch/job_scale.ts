@@ -107,7 +107,8 @@ function extraPods(
   const extra = [...byIndex].flatMap(([index, same]) =>
     index === undefined ? same : choose(same, same.length - 1)
   );
-  const left = active.filter((pod) => !extra.includes(pod));
+  const chosen = new Set(extra);
+  const left = active.filter((pod) => !chosen.has(pod));
   return [...extra, ...choose(left, count - extra.length)];
 }
 

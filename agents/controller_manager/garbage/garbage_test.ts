@@ -10,6 +10,7 @@ import type { Resource } from "../../api/resource.ts";
 import { MemoryApi } from "../../../tests/fakes/memory_api.ts";
 import { ManualClock } from "../../machine/manual_clock.ts";
 import { memoryView } from "../../../tests/fakes/memory_view.ts";
+import { ObjectWorld } from "../../../tests/fakes/object_world.ts";
 import { ServedKinds } from "../kinds/served_kinds.ts";
 import { runControllerManager } from "../run.ts";
 import { garbageCollector } from "./plan_garbage_collector.ts";
@@ -50,9 +51,11 @@ Deno.test("garbage: background deletion deletes indirect dependents, too", async
   await client.create(configMaps, map("c", [ownedBy(configMaps, b)]));
   await clock.advance(1_000);
   assert.deepEqual(names(), ["a", "b", "c"]);
-  await client.delete(configMaps, { namespace: "default", name: "a" }, {
-    propagationPolicy: "Background",
-  });
+  await client.delete(
+    configMaps,
+    { namespace: "default", name: "a" },
+    { propagationPolicy: "Background" },
+  );
   await clock.advance(2_000);
   assert.deepEqual(names(), []);
   await manager.stop();
@@ -67,9 +70,11 @@ Deno.test("garbage: with foreground deletion the owner is deleted after its bloc
     metadata: { ...held.metadata, finalizers: ["example.com/hold"] },
   });
   await client.create(configMaps, map("b", [ownedBy(configMaps, a)]));
-  await client.delete(configMaps, { namespace: "default", name: "a" }, {
-    propagationPolicy: "Foreground",
-  });
+  await client.delete(
+    configMaps,
+    { namespace: "default", name: "a" },
+    { propagationPolicy: "Foreground" },
+  );
   await clock.advance(5_000);
   assert.deepEqual(names(), ["a", "held"]);
   const [waiting] = api.all("configmaps").filter((object) => object.metadata.name === "held");
@@ -90,9 +95,11 @@ Deno.test("garbage: foreground deletion does not wait for dependents that don't 
     ...held,
     metadata: { ...held.metadata, finalizers: ["example.com/hold"] },
   });
-  await client.delete(configMaps, { namespace: "default", name: "a" }, {
-    propagationPolicy: "Foreground",
-  });
+  await client.delete(
+    configMaps,
+    { namespace: "default", name: "a" },
+    { propagationPolicy: "Foreground" },
+  );
   await clock.advance(5_000);
   assert.deepEqual(names(), ["held"]);
   await manager.stop();
@@ -102,9 +109,11 @@ Deno.test("garbage: orphaning removes the owner references", async () => {
   const { clock, client, manager, api, names } = await world();
   const a = await client.create(configMaps, map("a"));
   await client.create(configMaps, map("b", [ownedBy(configMaps, a)]));
-  await client.delete(configMaps, { namespace: "default", name: "a" }, {
-    propagationPolicy: "Orphan",
-  });
+  await client.delete(
+    configMaps,
+    { namespace: "default", name: "a" },
+    { propagationPolicy: "Orphan" },
+  );
   await clock.advance(5_000);
   assert.deepEqual(names(), ["b"]);
   assert.equal(api.all("configmaps")[0].metadata.ownerReferences, undefined);
@@ -189,4 +198,31 @@ Deno.test("garbage: an orphaning owner stays while the informers show a dependen
   };
   assert.deepEqual(planWith(map("b", [ownedBy(configMaps, owner)])), ["batch"]);
   assert.deepEqual(planWith(map("b")), ["patch"]);
+});
+
+Deno.test("garbage: an owner that waits does not read all dependents again for each deleted one", () => {
+  const collector = garbageCollector(new ServedKinds());
+  const world = new ObjectWorld([collector]);
+  const deletionTimestamp = "2026-01-01T00:00:00Z";
+  const { metadata } = map("a");
+  const owner = world.create(configMaps, {
+    metadata: { ...metadata, deletionTimestamp, finalizers: ["foregroundDeletion"] },
+  });
+  const dependents = Array.from(
+    { length: 100 },
+    (_, at) => world.create(configMaps, map(`d${at}`, [ownedBy(configMaps, owner)])),
+  );
+  let reads = 0;
+  const byIndex: typeof world.view.byIndex = (resource, at) => {
+    reads += world.view.byIndex(resource, at).length;
+    return world.view.byIndex(resource, at);
+  };
+  const plan = () =>
+    collector.plan("configmaps default/a", { view: { ...world.view, byIndex }, nowMillis: 0 });
+  for (const dependent of dependents) {
+    assert.deepEqual(plan(), []);
+    world.remove(configMaps, dependent);
+  }
+  assert.deepEqual(plan().map(({ kind }) => kind), ["patch"]);
+  assert.equal(reads, 100);
 });

@@ -89,8 +89,8 @@ class GarbageCollector {
   readonly #dependentKinds: Set<Resource>;
   /** By the key of the kind. A watch can end before it has reported the deletion of each object. */
   readonly #deletedKinds = new Map<string, DeletedKind>();
-  /** Keys of the owners that wait for dependents. */
-  readonly #waiting = new Set<string>();
+  /** Keys of the owners that wait for dependents, each with one that blocked it at its last plan. */
+  readonly #waiting = new Map<string, Item | undefined>();
   readonly #gone = new Set<string>();
   /**
    * At the oldest one; a new iterator would pass the places of all deleted ones. Created at its
@@ -114,7 +114,7 @@ class GarbageCollector {
       } else this.#deletedKinds.delete(key);
       return items.map(keyOf);
     });
-    return type === "listed" ? dependents : [...dependents, ...this.#waiting];
+    return type === "listed" ? dependents : [...dependents, ...this.#waiting.keys()];
   }
 
   /** Objects that have to be checked because this one was created, changed or deleted. */
@@ -134,9 +134,11 @@ class GarbageCollector {
     }
     const stored = view.get(resource, { namespace, name });
     if (stored?.metadata.uid !== uid) {
-      this.#remember(uid);
+      const dependents = this.#dependents(object, view);
+      // The uids of many deleted pods must not displace that of their owner.
+      if (dependents.length > 0) this.#remember(uid);
       if (this.#waiting.size > 0) this.#waiting.delete(keyOf({ resource, object }));
-      return [...waiting, ...this.#dependents(object, view).map(keyOf)];
+      return [...waiting, ...dependents.map(keyOf)];
     }
     if (isDeletingDependents(object)) {
       const dependents = this.#dependents(object, view).map(keyOf);
@@ -152,29 +154,44 @@ class GarbageCollector {
     // The names of some kinds can contain spaces.
     const space = key.indexOf(" ");
     const [name, place] = [key.slice(0, space), key.slice(space + 1)];
+    const blocker = this.#waiting.get(key);
     this.#waiting.delete(key);
     const resource = this.#kinds.named(name);
     if (resource === undefined || !input.view.hasSynced(resource)) return [];
     const object = input.view.get(resource, parseObjectKey(place));
     if (object === undefined) return [];
     const item = { resource, object };
-    if (isOrphaning(object) || isDeletingDependents(object)) this.#waiting.add(key);
+    if (isOrphaning(object) || isDeletingDependents(object)) this.#waiting.set(key, undefined);
     if (isOrphaning(object)) return this.#planOrphans(item, input.view);
-    if (isDeletingDependents(object)) return this.#planForeground(item, input.view);
+    if (isDeletingDependents(object)) return this.#planForeground(item, blocker, input.view);
     if (object.metadata.deletionTimestamp !== undefined) return [];
     return [...this.#warnings(item, input.view), ...this.#planDependent(item, input.view)];
   }
 
-  /** With foreground deletion an owner is deleted last, after all blocking dependents. */
-  #planForeground(item: Item, view: View): Action[] {
+  /**
+   * With foreground deletion an owner is deleted last, after all blocking dependents.
+   * @param last the one that blocked it at its last plan; no other is read as long as it does
+   */
+  #planForeground(item: Item, last: Item | undefined, view: View): Action[] {
     const uid = item.object.metadata.uid!;
-    const blocking = this.#dependents(item.object, view).find(({ object }) =>
-      object.metadata.ownerReferences!.some((owner) =>
+    const blocks = ({ object }: Item) =>
+      object.metadata.ownerReferences?.some((owner) =>
         owner.uid === uid && owner.blockOwnerDeletion === true
-      )
-    );
+      );
+    const current = last && this.#currentOf(last, view);
+    // Dependents are deleted in their order, so the last one tends to block longest.
+    const blocking = current !== undefined && blocks(current)
+      ? current
+      : this.#dependents(item.object, view).findLast(blocks);
+    this.#waiting.set(keyOf(item), blocking);
     if (blocking === undefined) return [this.#finalize(item, FOREGROUND)];
     return this.#hasInvalidReference(blocking, uid, view) ? [RECHECK] : [];
+  }
+
+  #currentOf({ resource, object }: Item, view: View): Item | undefined {
+    if (!this.#dependentKinds.has(resource)) return undefined;
+    const current = view.get(resource, placeOf(object));
+    return current && { resource, object: current };
   }
 
   /** The owner stays until the informers show no dependent, which would otherwise be deleted. */

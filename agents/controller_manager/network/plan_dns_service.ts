@@ -30,6 +30,9 @@ const PORTS = [
   { name: "dns-tcp", port: 53, protocol: "TCP" },
 ] as const;
 
+/** The nodes that announce a DNS server. */
+const SERVERS = { index: "DNS server", value: "" };
+
 /** The row of run.ts. */
 export const dnsServiceController: Controller = {
   name: "cluster-dns-controller",
@@ -39,6 +42,10 @@ export const dnsServiceController: Controller = {
       resource: nodes,
       keysOf: (node) => node.metadata.annotations?.[DNS_SERVER_ANNOTATION] ? [KEY] : [],
       ignoreUpdate: (node, old) => factsOf(node as Node) === factsOf(old as Node),
+      indexes: {
+        [SERVERS.index]: ({ metadata }) =>
+          metadata.annotations?.[DNS_SERVER_ANNOTATION] ? [SERVERS.value] : [],
+      },
     },
     {
       resource: services,
@@ -61,7 +68,7 @@ function factsOf(node: Node): string {
 
 /** @param key always that of the Service. */
 export function planDnsService(key: string, { failure, view }: PlanInput): readonly Action[] {
-  const servers = view.list<Node>(nodes).flatMap((node) => {
+  const servers = view.byIndex<Node>(nodes, SERVERS).flatMap((node) => {
     const address = serverOf(node);
     return address === null ? [] : [{ node, address }];
   });

@@ -109,7 +109,7 @@ Deno.test("node lifecycle: a lease that is longer than the grace period extends 
   assert.deepEqual(kinds(withLease("a", plan(401))), ["update nodes", "event", "requeue"]);
 });
 
-Deno.test("node lifecycle: a node that is rarely planned is lost within 5 s after its grace", () => {
+Deno.test("node lifecycle: a node that is rarely planned is lost when its grace ends", () => {
   const excluded = { "node.kubernetes.io/exclude-disruption": "" };
   for (const labels of [{}, excluded]) {
     for (let last = 0; last <= 200; last += 10) {
@@ -122,18 +122,20 @@ Deno.test("node lifecycle: a node that is rarely planned is lost within 5 s afte
         const spec = { renewTime, leaseDurationSeconds: 40 };
         const lease = { metadata: { name: "n1", namespace: "kube-node-lease" }, spec };
         const view = memoryView(row, [[nodes, [own]], [leases, [lease]]]);
+        const input = { view, nowMillis: START + seconds * 1000 };
+        for (const { onChange } of row.watches) onChange?.({ type: "add", object: lease }, input);
         for (const [key, at] of due) {
           if (at > seconds) continue;
           if (key === "n1") plans++;
-          const planned = row.plan(key, { view, nowMillis: START + seconds * 1000 });
+          const planned = row.plan(key, input);
           for (const action of withLease(renewTime, planned)) {
             if (action.kind === "requeue") due.set(key, seconds + action.afterMillis / 1000);
             isLost ||= action.kind === "update";
           }
         }
       }
-      assert.ok(seconds > last + 50 && seconds <= last + 56, `${last} s, lost at ${seconds} s`);
-      assert.ok(plans <= 4 + last / 50, `${plans} plans in ${seconds} s`);
+      assert.equal(seconds, last + 51);
+      assert.ok(plans <= 4 + last / 40, `${plans} plans in ${seconds} s`);
     }
   }
 });
@@ -413,7 +415,30 @@ Deno.test("node lifecycle: a pause of the controller does not count as silence o
   const plan = (key: string, seconds: number) =>
     kinds(withLease("", row.plan(key, { view, nowMillis: START + seconds * 1000 })));
   plan("/", 0);
+  plan("n1", 0);
   // Each pause counts as one period of 5 s, so a server that keeps pausing still finds the node.
   for (let hours = 1; hours <= 10; hours++) assert.deepEqual(plan("n1", hours * 3600), ["requeue"]);
   assert.deepEqual(plan("n1", 36_001), ["update nodes", "event", "requeue"]);
+});
+
+Deno.test("node lifecycle: the periodic check reads no nodes or Leases, also with a lost node", () => {
+  const row = nodeLifecycleController();
+  const all = [node("Unknown"), node("True", { metadata: { name: "n2" } })];
+  const view = memoryView(row, [[nodes, all]]);
+  for (const key of ["n1", "n2"]) row.plan(key, { view, nowMillis: START });
+  const closed = new Proxy(view, { get: (_, name) => assert.fail(`it calls ${String(name)}`) });
+  assert.deepEqual(kinds(row.plan("/", { view: closed, nowMillis: START + 5_000 })), ["requeue"]);
+});
+
+Deno.test("pod garbage: a round reads no terminating pod of a working node", () => {
+  const row = podGarbageCollector();
+  const going = pod({ metadata: { name: "going", deletionTimestamp: formatTime(START) } });
+  const whole = memoryView(row, [[nodes, [node("True")]], [pods, [going]]]);
+  const read: KubeObject[] = [];
+  const byIndex: typeof whole.byIndex = (resource, at) => {
+    read.push(...whole.byIndex(resource, at));
+    return whole.byIndex(resource, at);
+  };
+  row.plan("all", { view: { ...whole, byIndex }, nowMillis: START, changed: new Set() });
+  assert.deepEqual(read, []);
 });

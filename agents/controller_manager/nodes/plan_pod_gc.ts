@@ -26,10 +26,13 @@ const KEY = "all";
 const OUT_OF_SERVICE = "node.kubernetes.io/out-of-service";
 
 const ENDED = { index: "ending", value: "ended" };
-const TERMINATING = { index: ENDED.index, value: "terminating" };
+/** Terminating pods that were never bound. */
+const UNBOUND = { index: ENDED.index, value: "unbound" };
+const SHUT_DOWN = { index: "out of service", value: "" };
 
 /**
- * The row of run.ts. A round reads the ended and the terminating pods, and those of missing nodes.
+ * The row of run.ts. A round reads the ended pods, the unbound terminating ones, and those of nodes
+ * that are missing or out of service.
  * @param endedLimit ended pods that may stay; 0 = all.
  */
 export function podGarbageCollector(endedLimit = ENDED_LIMIT): Controller {
@@ -51,7 +54,13 @@ export function podGarbageCollector(endedLimit = ENDED_LIMIT): Controller {
           isAbandoned(name, view) ? [[KEY, name]] : [],
         ignoreUpdate: () => true,
       },
-      { resource: nodes, keysOf: (node) => isOutOfService(node as Node) ? [KEY] : [] },
+      {
+        resource: nodes,
+        keysOf: (node) => isOutOfService(node as Node) ? [KEY] : [],
+        indexes: {
+          [SHUT_DOWN.index]: (node) => isOutOfService(node as Node) ? [SHUT_DOWN.value] : [],
+        },
+      },
       {
         resource: pods,
         keysOf: () => [KEY],
@@ -68,8 +77,12 @@ export function podGarbageCollector(endedLimit = ENDED_LIMIT): Controller {
 }
 
 function endingIndex(pod: KubeObject): string[] {
-  const values = isTerminal(pod as Pod) ? [ENDED.value] : [];
-  return pod.metadata.deletionTimestamp === undefined ? values : [TERMINATING.value];
+  if (isLeaving(pod)) return pod.spec?.nodeName ? [] : [UNBOUND.value];
+  return isTerminal(pod as Pod) ? [ENDED.value] : [];
+}
+
+function isLeaving({ metadata }: KubeObject): boolean {
+  return metadata.deletionTimestamp !== undefined;
 }
 
 function podsOn(node: string, view: View): readonly Pod[] {
@@ -91,7 +104,7 @@ function planPodGc(
   const orphans = new Set(orphaned(input, missing));
   const doomed = new Set<Pod>([
     ...(endedLimit > 0 ? oldestEnded(view.byIndex<Pod>(pods, ENDED), endedLimit) : []),
-    ...view.byIndex<Pod>(pods, TERMINATING).filter((pod) => isStuck(pod, view)),
+    ...stuckPods(view),
     ...orphans,
   ]);
   const marks: Write[] = [];
@@ -119,11 +132,12 @@ function planPodGc(
   return missing.size > 0 ? [...batches, { kind: "requeue", afterMillis: POLL_MILLIS }] : batches;
 }
 
-/** On its way out, with no kubelet that would see it off. */
-function isStuck({ spec }: Pod, view: View): boolean {
-  if (!spec.nodeName) return true;
-  const node = view.get<Node>(nodes, { name: spec.nodeName });
-  return node !== undefined && isOutOfService(node);
+/** The terminating pods that no kubelet will remove. */
+function stuckPods(view: View): Pod[] {
+  const bound = view.byIndex(nodes, SHUT_DOWN).flatMap(({ metadata }) =>
+    podsOn(metadata.name!, view)
+  );
+  return [...view.byIndex<Pod>(pods, UNBOUND), ...bound.filter(isLeaving)];
 }
 
 function isOutOfService({ spec, status }: Node): boolean {
