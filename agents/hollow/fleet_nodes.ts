@@ -4,10 +4,11 @@
  */
 import type { KubeObject } from "../api/meta.ts";
 import { leases, nodes } from "../api/resources.ts";
-import { ApiError, badRequest } from "../api/status.ts";
+import { ApiError, badRequest, nullIfNotFound } from "../api/status.ts";
 import type { Client } from "../client/client.ts";
 import type { Change } from "../client/informer.ts";
 import { type Cancel, type Clock, sleep } from "../machine/clock.ts";
+import { Heap } from "../runtime/heap.ts";
 import { type NodeCondition, nodeConditions } from "./node_conditions.ts";
 import { indexOfNode, isKwokNode, otherHolder } from "./plan_adoption.ts";
 import {
@@ -20,7 +21,6 @@ import {
   MAX_NODES,
   missingShape,
   nodeName,
-  nodeStatus,
 } from "./plan_hollow.ts";
 import type { UsageMemory } from "./plan_usage.ts";
 
@@ -37,12 +37,16 @@ export interface HollowNode {
   isPaused: boolean;
   /** That process, as it was last logged. */
   otherHolder?: string | null;
-  /** Absent until it is registered. */
+  /** Its latest known version; absent until it is registered. */
   node?: KubeObject;
   lease?: KubeObject;
+  /** True if an earlier start has registered it, so that its Lease probably exists. */
+  isKnown: boolean;
   startedMillis: number;
   leaseDueMillis: number;
   statusDueMillis: number;
+  /** The earlier of both, while it is in the fleet's queue. */
+  heartbeat: Heartbeat | null;
   /** A write for the node is under way. */
   busy: boolean;
   /** Last numbers of the addresses that pods hold, by uid. */
@@ -51,7 +55,15 @@ export interface HollowNode {
   usage?: UsageMemory;
 }
 
+/** An entry of the queue of heartbeats; it is void if its node refers to another one. */
+interface Heartbeat {
+  readonly node: HollowNode;
+  readonly dueMillis: number;
+}
+
 export interface FleetNodesOptions {
+  /** Lists the nodes of earlier starts. */
+  readonly client: Pick<Client, "list">;
   readonly config: HollowConfig;
   readonly clock: Clock;
   readonly clientOf: (node: string) => Client;
@@ -64,16 +76,16 @@ export interface FleetNodesOptions {
   readonly onFailure: (where: string, error: unknown) => void;
 }
 
-/** Shortest interval between two passes over the nodes. */
+/** Shortest interval between two groups of heartbeats. */
 const SHORTEST_TICK_MILLIS = 100;
 const LONGEST_TICK_MILLIS = 1_000;
-/** The renewals of a pass share one sync of the store's log, and delay other work by about 2 ms. */
+/** The renewals of a tick share one sync of the store's log, and delay other work by about 2 ms. */
 const RENEWALS_PER_TICK = 25;
 /** Limits how late the renewals of a small fleet are. */
 const FEWEST_TICKS_PER_INTERVAL = 10;
 const RETRY_MILLIS = 1_000;
 const REGISTRATIONS_IN_FLIGHT = 32;
-/** Two seconds of the largest fleet: on a busy thread, passes are late and writes take long. */
+/** Two seconds of the largest fleet: on a busy thread, ticks are late and writes take long. */
 const MAX_HEARTBEATS_IN_FLIGHT = 1024;
 /** Its multiples spread any number of nodes evenly over an interval. */
 const GOLDEN_RATIO = (Math.sqrt(5) - 1) / 2;
@@ -90,8 +102,9 @@ export class FleetNodes {
   #lowestFree: number;
   /** Heartbeats under way. */
   #beating = 0;
-  /** Index of the node at which the next pass begins. */
-  #nextIndex = 0;
+  readonly #heartbeats = new Heap<Heartbeat>((left, right) => left.dueMillis - right.dueMillis);
+  /** The time of the last tick. */
+  #tickMillis = -Infinity;
   #cancelTick: Cancel = () => {};
   #stopped = false;
 
@@ -114,6 +127,7 @@ export class FleetNodes {
   async start(): Promise<void> {
     // The first nodes must send heartbeats while the last ones register.
     this.#tick();
+    if (this.names.length > 0) await this.#findKnown();
     const waiting = Array.from(this.#byName.values()).values();
     const register = async () => {
       for (const node of waiting) {
@@ -123,6 +137,15 @@ export class FleetNodes {
       }
     };
     await Promise.all(Array.from({ length: REGISTRATIONS_IN_FLIGHT }, register));
+  }
+
+  /** The result only saves requests: a registration also succeeds after a wrong assumption. */
+  async #findKnown(): Promise<void> {
+    const listed = await this.#options.client.list(nodes).catch(() => null);
+    for (const { metadata } of listed?.items ?? []) {
+      const node = this.#byName.get(metadata.name!);
+      if (node !== undefined) node.isKnown = true;
+    }
   }
 
   stop(): void {
@@ -144,7 +167,7 @@ export class FleetNodes {
       const known = this.#byName.get(name);
       if (known !== undefined && (!isWanted || known.node?.metadata.uid !== object.metadata.uid)) {
         this.#remove(known);
-      }
+      } else if (known !== undefined) known.node = object;
       if (isWanted && !this.#byName.has(name)) found.set(name, object);
       else found.delete(name);
     }
@@ -154,7 +177,9 @@ export class FleetNodes {
       const node = this.#add(object.metadata.name!, this.#indexFor(object), true);
       const nowMillis = node.startedMillis = this.#options.clock.nowMillis();
       node.node = object;
+      node.isKnown = !isNew(object);
       this.#spread(node, nowMillis, (node.index * GOLDEN_RATIO) % 1);
+      this.#schedule(node);
       return node;
     });
   }
@@ -183,9 +208,11 @@ export class FleetNodes {
       isAdopted,
       needsStatus: isAdopted,
       isPaused: isAdopted,
+      isKnown: false,
       startedMillis: 0,
       leaseDueMillis: Infinity,
       statusDueMillis: Infinity,
+      heartbeat: null,
       busy: false,
       addresses: new Map(),
     };
@@ -219,20 +246,19 @@ export class FleetNodes {
     if (this.#stopped) return;
     const { clock } = this.#options;
     const nowMillis = clock.nowMillis();
+    if (nowMillis < this.#tickMillis) this.#followClock(nowMillis - this.#tickMillis);
+    this.#tickMillis = nowMillis;
     const { renewalMillis, reportMillis } = this.#intervals;
-    const { length } = this.#slots;
-    for (let left = length; left > 0 && this.#beating < MAX_HEARTBEATS_IN_FLIGHT; left--) {
-      const node = this.#slots[this.#nextIndex];
-      this.#nextIndex = (this.#nextIndex + 1) % length;
-      if (node?.node === undefined || node.busy) continue;
-      const reports = !node.isPaused && !node.needsStatus;
-      if (reports && isDue(node.statusDueMillis, reportMillis, nowMillis)) {
+    while (this.#beating < MAX_HEARTBEATS_IN_FLIGHT) {
+      const node = this.#takeDue(nowMillis);
+      if (node === undefined) break;
+      if (reportsStatus(node) && node.statusDueMillis <= nowMillis) {
         node.statusDueMillis = nowMillis + reportMillis;
         void this.#beat(node, () => this.#report(node));
-      } else if (isDue(node.leaseDueMillis, renewalMillis, nowMillis)) {
+      } else if (node.leaseDueMillis <= nowMillis) {
         node.leaseDueMillis = nowMillis + renewalMillis;
         void this.#beat(node, () => this.#renew(node));
-      }
+      } else this.#schedule(node);
     }
     const groups = Math.ceil(this.#byName.size / RENEWALS_PER_TICK);
     const ticks = Math.max(FEWEST_TICKS_PER_INTERVAL, groups);
@@ -241,6 +267,36 @@ export class FleetNodes {
       Math.max(SHORTEST_TICK_MILLIS, Math.ceil(renewalMillis / ticks)),
     );
     this.#cancelTick = clock.after(wait, () => this.#tick());
+  }
+
+  /** Queues the next heartbeat of a registered node. */
+  #schedule(node: HollowNode): void {
+    const reportMillis = reportsStatus(node) ? node.statusDueMillis : Infinity;
+    const dueMillis = Math.min(node.leaseDueMillis, reportMillis);
+    if (node.node === undefined || node.heartbeat?.dueMillis === dueMillis) return;
+    node.heartbeat = { node, dueMillis };
+    this.#heartbeats.push(node.heartbeat);
+  }
+
+  /** @returns the next node whose heartbeat is due; a busy one is queued again after its write */
+  #takeDue(nowMillis: number): HollowNode | undefined {
+    while ((this.#heartbeats.first?.dueMillis ?? Infinity) <= nowMillis) {
+      const heartbeat = this.#heartbeats.pop()!;
+      const { node } = heartbeat;
+      if (node.heartbeat !== heartbeat) continue;
+      node.heartbeat = null;
+      if (!node.busy && this.#slots[node.index] === node) return node;
+    }
+    return undefined;
+  }
+
+  /** Moves all heartbeats with a clock that was set back. */
+  #followClock(shiftMillis: number): void {
+    for (const node of this.#byName.values()) {
+      node.leaseDueMillis += shiftMillis;
+      node.statusDueMillis += shiftMillis;
+      this.#schedule(node);
+    }
   }
 
   async #beat(node: HollowNode, write: () => Promise<void>): Promise<void> {
@@ -267,6 +323,7 @@ export class FleetNodes {
       return false;
     } finally {
       node.busy = false;
+      this.#schedule(node);
     }
   }
 
@@ -276,23 +333,12 @@ export class FleetNodes {
     const { index, name } = node;
     node.startedMillis = nowMillis;
     const draft = hollowNode(config, index, nowMillis);
-    try {
-      node.node = await node.client.create(nodes, draft);
-    } catch (error) {
-      if (!(error instanceof ApiError) || error.reason !== "AlreadyExists") throw error;
-      node.node = await node.client.get<KubeObject>(nodes, { name });
-      const body = missingShape(node.node, draft);
-      const type = "application/merge-patch+json";
-      if (body !== null) node.node = await node.client.patch(nodes, { name }, { type, body });
-    }
-    // A node that was there before, or a server that takes no status at creation.
-    const heard = node.node.status?.conditions?.[0]?.lastHeartbeatTime;
-    if (heard !== draft.status.conditions[0].lastHeartbeatTime) {
-      const status = nodeStatus(config, { index, nowMillis, startedMillis: nowMillis });
-      node.node = await patchStatus(node, status);
-    }
+    const found = await writeNode(node, draft);
+    const body = missingShape(found, draft);
+    const type = "application/merge-patch+json";
+    node.node = body === null ? found : await node.client.patch(nodes, { name }, { type, body });
     await this.#renew(node);
-    this.#spread(node, nowMillis, (index + 1) / this.names.length);
+    this.#spread(node, clock.nowMillis(), (index + 1) / this.names.length);
   }
 
   async #renew(node: HollowNode): Promise<void> {
@@ -349,30 +395,49 @@ async function writeLease(
       node.lease = undefined;
     }
   }
-  try {
-    node.lease = await node.client.create(leases, hollowLease(node.node!, at));
-  } catch (error) {
-    if (!(error instanceof ApiError) || error.reason !== "AlreadyExists") throw error;
-    const place = { namespace: LEASE_NAMESPACE, name: node.name };
-    const old = await node.client.get<KubeObject>(leases, place);
-    const holder = node.isAdopted ? otherHolder(old, at.nowMillis) : null;
-    if (holder !== null) return holder;
-    node.lease = await node.client.update(leases, hollowLease(node.node!, at, old));
+  const place = { namespace: LEASE_NAMESPACE, name: node.name };
+  const read = () => node.client.get<KubeObject>(leases, place);
+  let old = node.isKnown ? await read().catch(nullIfNotFound) : null;
+  if (old === null) {
+    const draft = hollowLease(node.node!, at);
+    node.lease = await node.client.create(leases, draft).catch(undefinedIfExisting);
+    if (node.lease !== undefined) return null;
+    old = await read();
   }
+  const holder = node.isAdopted ? otherHolder(old, at.nowMillis) : null;
+  if (holder !== null) return holder;
+  node.lease = await node.client.update(leases, hollowLease(node.node!, at, old));
   return null;
 }
 
-/** More than an interval away is only what was planned before the clock was set back. */
-function isDue(dueMillis: number, intervalMillis: number, nowMillis: number): boolean {
-  return nowMillis >= dueMillis || dueMillis - nowMillis > intervalMillis;
+/** Reports the status of a Node that exists, or creates it. @returns the stored Node */
+async function writeNode(node: HollowNode, draft: KubeObject): Promise<KubeObject> {
+  const reported = node.isKnown
+    ? await patchStatus(node, draft.status).catch(nullIfNotFound)
+    : null;
+  if (reported !== null) return reported;
+  const created = await node.client.create(nodes, draft).catch(undefinedIfExisting);
+  // Some servers take no status at creation.
+  const heard = created?.status?.conditions?.[0]?.lastHeartbeatTime;
+  const isComplete = heard === draft.status.conditions[0].lastHeartbeatTime;
+  return isComplete ? created! : await patchStatus(node, draft.status);
+}
+
+function undefinedIfExisting(error: unknown): undefined {
+  if (!(error instanceof ApiError) || error.reason !== "AlreadyExists") throw error;
+}
+
+function reportsStatus({ isPaused, needsStatus }: HollowNode): boolean {
+  return !isPaused && !needsStatus;
 }
 
 export function patchStatus(
   { client, name }: HollowNode,
   status: Record<string, unknown>,
 ): Promise<KubeObject> {
-  return client.patch<KubeObject>(nodes, { name, subresource: "status" }, {
-    type: "application/merge-patch+json",
-    body: { status },
-  });
+  return client.patch<KubeObject>(
+    nodes,
+    { name, subresource: "status" },
+    { type: "application/merge-patch+json", body: { status } },
+  );
 }

@@ -583,11 +583,10 @@ Deno.test("hollow: a pod is unready until its readiness gates are True", () => {
 Deno.test("hollow: a changed spec updates the status, and running containers continue", () => {
   const place = { hostAddress: "h", podAddress: "p", startMillis: 0, nowMillis: 0 };
   const spec = {
-    initContainers: [{ name: "first", image: "i" }, {
-      name: "sidecar",
-      image: "i",
-      restartPolicy: "Always",
-    }],
+    initContainers: [
+      { name: "first", image: "i" },
+      { name: "sidecar", image: "i", restartPolicy: "Always" },
+    ],
   };
   const report = (of: KubeObject, nowMillis: number) => {
     const action = planPod(of as Pod, { ...place, nowMillis });
@@ -646,10 +645,14 @@ Deno.test("hollow: an extended resource that a client adds to a node's capacity 
   const { client, clock, hollow } = await world({ nodes: 2 });
   const node = { name: "hollow-1" };
   const set = (dongles: string | null) =>
-    client.patch(nodes, { ...node, subresource: "status" }, {
-      type: "application/merge-patch+json",
-      body: { status: { capacity: { "example.com/dongle": dongles } } },
-    });
+    client.patch(
+      nodes,
+      { ...node, subresource: "status" },
+      {
+        type: "application/merge-patch+json",
+        body: { status: { capacity: { "example.com/dongle": dongles } } },
+      },
+    );
   const offered = async () => {
     await clock.advance(1_000);
     const { status } = await client.get<KubeObject>(nodes, node);
@@ -703,13 +706,16 @@ Deno.test("hollow: a running pod with resources can be resized, and reports its 
     return { ...one, status: action.status };
   };
   const sized = (cpu: string, generation: number) =>
-    pod("p", { generation }, {
-      containers: [{ name: "a", image: "a" }, {
-        name: "b",
-        image: "b",
-        resources: { requests: { cpu } },
-      }],
-    });
+    pod(
+      "p",
+      { generation },
+      {
+        containers: [
+          { name: "a", image: "a" },
+          { name: "b", image: "b", resources: { requests: { cpu } } },
+        ],
+      },
+    );
   const running = reported(sized("1", 1));
   const resized = { ...sized("2", 2), status: running.status };
   assert.deepEqual(podSubresources.resize.validateUpdate?.(resized, running), []);
@@ -718,4 +724,71 @@ Deno.test("hollow: a running pod with resources can be resized, and reports its 
   );
   assert.deepEqual(after, { ...before, resources: { requests: { cpu: "2" } } });
   assert.equal(reported(pod("plain")).status.containerStatuses[0].resources, undefined);
+});
+
+/** Stops a fleet, and starts it again after `meanwhile`. */
+async function restarted(config: Partial<HollowConfig>, meanwhile: (client: Client) => unknown) {
+  const { api, client, clock, hollow } = await world(config);
+  await client.create(pods, pod("old", {}, { nodeName: "hollow-0" }));
+  await clock.advance(2_000);
+  await hollow.stop();
+  await meanwhile(client);
+  const requests: string[] = [];
+  api.beforeCall = ({ verb, resource }) => void requests.push(`${verb} ${resource.plural}`);
+  const second = runHollowNodes({ client, clock, config });
+  await clock.advance(10);
+  await second.ready;
+  return { api, client, clock, requests, hollow: second };
+}
+
+Deno.test("hollow: after a restart, a known node sends two heartbeats, and no request that fails", async () => {
+  const { hollow, requests } = await restarted({ nodes: 50 }, () => {});
+  const counts = Map.groupBy(requests.filter((one) => !/^(list|watch) /.test(one)), (one) => one);
+  assert.deepEqual(
+    Array.from(counts, ([request, all]) => `${all.length} ${request}`).sort(),
+    ["50 get leases", "50 patch nodes", "50 update leases"],
+  );
+  await hollow.stop();
+});
+
+Deno.test("hollow: a restart replaces the nodes, Leases and labels that were deleted", async () => {
+  const { api, hollow } = await restarted({ nodes: 3, labels: { a: "b" } }, async (client) => {
+    await client.delete(nodes, { name: "hollow-1" });
+    await client.delete(leases, { namespace: "kube-node-lease", name: "hollow-2" });
+    const body = { metadata: { labels: { a: null } } };
+    await client.patch(nodes, { name: "hollow-0" }, { type: "application/merge-patch+json", body });
+  });
+  assert.deepEqual(api.all("nodes").map(({ metadata }) => metadata.labels?.a), ["b", "b", "b"]);
+  assert.equal(api.all("leases").length, 3);
+  await hollow.stop();
+});
+
+Deno.test("hollow: after a restart, a new pod does not take the address of a running one", async () => {
+  const { api, hollow } = await restarted(
+    { nodes: 1 },
+    (client) => client.create(pods, pod("new", {}, { nodeName: "hollow-0" })),
+  );
+  const addresses = api.all("pods").map(({ status }) => status.podIP);
+  assert.deepEqual(addresses.sort(), ["10.244.0.2", "10.244.0.3"]);
+  await hollow.stop();
+});
+
+Deno.test("hollow: heartbeats continue after the clock was set back", async () => {
+  const manual = new ManualClock();
+  const api = new MemoryApi(manual);
+  await api.client().create(namespaces, { metadata: { name: "kube-node-lease" } });
+  let backMillis = 0;
+  const clock = new Proxy(manual, {
+    get: (target, name: "after" | "nowMillis") =>
+      name === "nowMillis"
+        ? () => target.nowMillis() - backMillis
+        : target[name]?.bind?.(target) ?? target[name],
+  });
+  const hollow = runHollowNodes({ client: api.client(), clock, config: { nodes: 10 } });
+  await manual.advance(15_000);
+  backMillis = 3_600_000;
+  api.log.length = 0;
+  await manual.advance(31_000);
+  assert.equal(api.log.filter((line) => line.startsWith("update leases")).length, 30);
+  await hollow.stop();
 });

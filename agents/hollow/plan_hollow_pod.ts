@@ -46,12 +46,18 @@ export function planPod(pod: Pod, place: PodPlace): PodAction {
     if (startMillis > 0 && wait > 0) return { kind: "wait", millis: Math.min(wait, startMillis) };
     return { kind: "report", status: runningStatus(pod, place), started: true };
   }
-  const gates = isReadyNow(pod, pod.status?.conditions ?? []);
-  const ready = findCondition(pod.status?.conditions, "Ready");
-  if (ready?.status !== (gates ? "True" : "False") || !isReported(pod)) {
+  if (!isReported(pod)) {
     return { kind: "report", status: runningStatus(pod, place), started: false };
   }
   return withDeadline(planExit(pod, place), pod, place);
+}
+
+/** True if a pod needs no action, at any time, until it changes. */
+export function isSettled(pod: Pod): boolean {
+  if (pod.metadata.deletionTimestamp !== undefined) return false;
+  if (isTerminal(pod)) return true;
+  const canEnd = pod.spec.activeDeadlineSeconds !== undefined || runMillisOf(pod) >= 0;
+  return pod.status?.phase === "Running" && !canEnd && isReported(pod);
 }
 
 /** A pod fails at its `activeDeadlineSeconds`, unless its containers exit until then. */
@@ -100,8 +106,11 @@ function unready(conditions: readonly PodCondition[], reason: string, now: strin
   );
 }
 
-/** True if the status belongs to the current spec. */
-function isReported({ metadata, spec, status = {} }: Pod): boolean {
+/** True if the status of a running pod belongs to its current spec and readiness gates. */
+function isReported(pod: Pod): boolean {
+  const { metadata, spec, status = {} } = pod;
+  const ready = isReadyNow(pod, status.conditions ?? []) ? "True" : "False";
+  if (findCondition(status.conditions, "Ready")?.status !== ready) return false;
   if (metadata.generation !== undefined && status.observedGeneration !== metadata.generation) {
     return false;
   }
@@ -115,11 +124,16 @@ function boundSince(pod: Pod): number {
   return parseMillis(findCondition(pod.status?.conditions, "PodScheduled")?.lastTransitionTime);
 }
 
+/** @returns NaN if the pod's containers never exit */
+function runMillisOf(pod: Pod): number {
+  const isOfJob = pod.metadata.ownerReferences?.some(({ kind }) => kind === "Job") === true;
+  return annotatedRunMillis(pod) ?? (isOfJob ? 0 : NaN);
+}
+
 /** Containers of a pod with a duration exit together. */
 function planExit(pod: Pod, place: PodPlace): PodAction {
   const { nowMillis } = place;
-  const isOfJob = pod.metadata.ownerReferences?.some(({ kind }) => kind === "Job") === true;
-  const runMillis = annotatedRunMillis(pod) ?? (isOfJob ? 0 : NaN);
+  const runMillis = runMillisOf(pod);
   if (!(runMillis >= 0)) return { kind: "none" };
   const [first] = pod.status?.containerStatuses ?? [];
   const storedMillis = parseMillis(first?.state?.running?.startedAt);

@@ -26,7 +26,7 @@ import {
   podPrefixOf,
   validateHollowConfig,
 } from "./plan_hollow.ts";
-import { describeAction, planPod } from "./plan_hollow_pod.ts";
+import { describeAction, isSettled, planPod } from "./plan_hollow_pod.ts";
 import { extendedAllocatable } from "../kubelet/node/extended_resources.ts";
 import type { KubeletBehind } from "../kubelet/serve/node_server.ts";
 import { serveHollow } from "./hollow_server.ts";
@@ -102,7 +102,7 @@ class Fleet {
   readonly #recorder: EventRecorder;
   readonly #stages: StagePlayer;
   readonly #nodeStages: StagePlayer;
-  /** Uids of pods whose start has been reported. */
+  /** Uids of pods whose start has been reported; without stages, only until they are settled. */
   readonly #announced = new Set<string>();
   /** The time of that report, by uid. */
   readonly #startedMillis = new Map<string, number>();
@@ -123,6 +123,7 @@ class Fleet {
       if (!this.#stopped) options.onFailure?.(where, apiErrorOf(error));
     };
     this.#nodes = new FleetNodes({
+      client,
       config,
       clock,
       clientOf: options.clientOf ?? (() => client),
@@ -251,11 +252,15 @@ class Fleet {
   #apply(found: Pick<KwokObjects, "stages" | "usageRules">): void {
     const stages = [...this.#config.stages, ...found.stages];
     this.#usageRules = [...this.#config.usageRules, ...found.usageRules];
-    const affected = [
-      ...this.#stages.setStages(stages) ? this.#pods.lister.list() : [],
-      ...this.#nodeStages.setStages(stages) ? this.#nodeObjects.lister.list() : [],
-    ];
-    for (const object of affected) this.#queue.add(objectKey(object));
+    const hadNoStages = this.#stages.isIdle;
+    for (const pod of this.#stages.setStages(stages) ? this.#pods.lister.list() : []) {
+      // The pod's start must not be reported again when a stage changes it.
+      if (hadNoStages && isSettled(pod)) this.#announced.add(pod.metadata.uid!);
+      this.#queue.add(objectKey(pod));
+    }
+    for (const node of this.#nodeStages.setStages(stages) ? this.#nodeObjects.lister.list() : []) {
+      this.#queue.add(objectKey(node));
+    }
   }
 
   #reject(about: KubeObject, problem: string): void {
@@ -278,8 +283,19 @@ class Fleet {
         this.#announced.delete(object.metadata.uid!);
         this.#startedMillis.delete(object.metadata.uid!);
         this.#stages.forget(object.metadata.uid!);
-      } else if (node !== undefined) this.#queue.add(objectKey(object));
+      } else if (node !== undefined) this.#observePod(node, object as Pod);
     }
+  }
+
+  /** A settled pod, as most are after a restart, is not queued, and retains only its address. */
+  #observePod(node: HollowNode, pod: Pod): void {
+    if (!this.#stages.isIdle || !isSettled(pod)) return this.#queue.add(objectKey(pod));
+    const uid = pod.metadata.uid!;
+    this.#announced.delete(uid);
+    this.#startedMillis.delete(uid);
+    const stored = storedAddressOf(pod);
+    const isOfNode = stored >= 2 && stored <= LAST_ADDRESS && !isServerPod(pod);
+    if (isOfNode && !node.addresses.has(uid)) node.addresses.set(uid, stored);
   }
 
   #observeNodes(changes: readonly Change[]): void {
@@ -461,6 +477,12 @@ function placeOf(pod: Pod): { namespace: string; name: string } {
   return { namespace: pod.metadata.namespace!, name: pod.metadata.name! };
 }
 
+/** The last number of the address in a pod's status; NaN without one. */
+function storedAddressOf({ status }: Pod): number {
+  const address = status?.podIP ?? "";
+  return parseInt(address.slice(address.lastIndexOf(".") + 1));
+}
+
 const taken = new Uint8Array(256);
 
 /** The last number of a pod's address: the one it has, or the lowest that is free, from 2. */
@@ -471,7 +493,7 @@ function addressOf(node: HollowNode, pod: Pod): number {
   if (node.addresses.size >= LAST_ADDRESS - 1) return LAST_ADDRESS;
   taken.fill(0);
   node.addresses.forEach((number) => taken[number] = 1);
-  const stored = Number(pod.status?.podIP?.split(".")[3]);
+  const stored = storedAddressOf(pod);
   const number = stored >= 2 && taken[stored] === 0 ? stored : taken.indexOf(0, 2);
   node.addresses.set(uid, number);
   return number;
