@@ -2,9 +2,13 @@
 import assert from "node:assert/strict";
 import fc from "fast-check";
 import { ObjectWorld } from "../../../../tests/fakes/object_world.ts";
+import { isReady } from "../../../api/conditions.ts";
 import { daemonSets, nodes, pods } from "../../../api/resources.ts";
-import type { Pod } from "../../../api/types.ts";
-import type { Action, Controller } from "../../../runtime/controller.ts";
+import { fromLabelSelector } from "../../../api/selector.ts";
+import type { DaemonSet, Pod } from "../../../api/types.ts";
+import type { Action, Controller, PlanInput, View } from "../../../runtime/controller.ts";
+import { controllerOf } from "../../ownership.ts";
+import { Census } from "./census.ts";
 import { targetNode } from "./placement.ts";
 import { daemonSetController } from "./plan_daemon_set.ts";
 
@@ -72,20 +76,28 @@ function runPods(world: ObjectWorld): void {
   }
 }
 
-/** The order of the nodes differs. */
-function sorted(actions: readonly Action[]): string[] {
+/** The order of the nodes differs, and so does a rollout's choice among working pods. */
+function sorted(actions: readonly Action[], view: View): string[] {
+  const isChoice = (pod: Pod) =>
+    isReady(pod) &&
+    view.list<Pod>(pods).filter(controllerOf).every((other) =>
+      other === pod || targetNode(other) !== targetNode(pod) || other.metadata.deletionTimestamp
+    );
   return actions.flatMap((it): readonly Action[] => it.kind === "batch" ? it.writes : [it])
-    .map((it) => JSON.stringify(it)).sort();
+    .map((it) =>
+      it.kind === "delete" && isChoice(it.object as Pod) ? "working pod" : JSON.stringify(it)
+    ).sort();
 }
 
-/** Compares each plan with one without memory, which examines complete nodes like all others. */
+/** Compares each plan with one without memory, which examines each node by itself. */
 function compared(own: Controller): Controller {
   const whole = daemonSetController();
   return {
     ...own,
     plan(key, input) {
       const actions = own.plan(key, input);
-      assert.deepEqual(sorted(actions), sorted(whole.plan(key, { ...input, recall: undefined })));
+      const expected = whole.plan(key, { ...input, recall: undefined });
+      assert.deepEqual(sorted(actions, input.view), sorted(expected, input.view));
       return actions;
     },
   };
@@ -109,6 +121,77 @@ Deno.test("daemon set: a plan from the changed nodes equals a plan from all node
         else await world.run(controller, KEY);
       }
     }),
-    { numRuns: 100 },
+    { numRuns: 100, endOnFailure: true },
   );
+});
+
+/** A world with nodes and a DaemonSet, whose plans count their reads of the view and of pods. */
+function countingWorld(count: number, rollingUpdate: object) {
+  const own = daemonSetController();
+  const work = { reads: 0 };
+  const counted = <T extends object>(object: T): T =>
+    new Proxy(object, {
+      get(target, name) {
+        work.reads++;
+        return target[name as keyof T];
+      },
+    });
+  const controller: Controller = {
+    ...own,
+    plan: (key, input) => own.plan(key, { ...input, view: counted(input.view) }),
+  };
+  const world = new ObjectWorld([controller]);
+  for (let at = 0; at < count; at++) {
+    world.create(nodes, { metadata: { name: `n${at}`, labels: { pool: "a" } } });
+  }
+  const specFor = (choice: number) => ({ ...specOf(choice), updateStrategy: { rollingUpdate } });
+  world.create(daemonSets, { metadata: PLACE, spec: specFor(0) });
+  const step = async () => {
+    const actions = await world.run(controller, KEY);
+    for (const pod of world.view.list<Pod>(pods)) {
+      if (pod.metadata.deletionTimestamp) world.remove(pods, pod);
+      else if (pod.status === undefined) {
+        const status = counted({
+          phase: "Running",
+          conditions: [{ type: "Ready", status: "True" }],
+        });
+        world.change(pods, pod, { spec: { ...pod.spec, nodeName: targetNode(pod) }, status });
+      }
+    }
+    return actions;
+  };
+  const update = () =>
+    world.change(daemonSets, world.view.get(daemonSets, PLACE)!, { spec: specFor(6) });
+  return { step, update, work, world };
+}
+
+Deno.test("daemon set: replacing a pod takes no more reads on ten times the nodes", async () => {
+  const readsOn = async (count: number, rollingUpdate: object) => {
+    const { step, update, work, world } = countingWorld(count, rollingUpdate);
+    for (let plans = 0; plans < 5; plans++) await step();
+    update();
+    await step();
+    work.reads = 0;
+    for (let plans = 0; plans < 20; plans++) await step();
+    const { updatedNumberScheduled } = world.view.get(daemonSets, PLACE)!.status;
+    assert.ok(updatedNumberScheduled >= 8 && updatedNumberScheduled <= 10);
+    return work.reads;
+  };
+  for (const rollingUpdate of [{ maxUnavailable: 1 }, { maxSurge: 1, maxUnavailable: 0 }]) {
+    assert.equal(await readsOn(400, rollingUpdate), await readsOn(40, rollingUpdate));
+  }
+});
+
+Deno.test("daemon set: a new set reads only the nodes on which a plan creates pods", async () => {
+  const { step, world } = countingWorld(1_100, {});
+  await step();
+  assert.equal(world.view.list(pods).length, 250);
+  const set = world.view.get<DaemonSet>(daemonSets, PLACE)!;
+  const basis = { set, selector: fromLabelSelector(set.spec.selector)!, hash: "" };
+  const recall: PlanInput["recall"] = (_basis, update) => update();
+  const { groups } = Census.take(basis, { view: world.view, nowMillis: 0, recall }).survey();
+  assert.deepEqual(groups.map(({ count }) => count), [250, 850]);
+  for (let plans = 0; plans < 5; plans++) await step();
+  assert.equal(new Set(world.view.list<Pod>(pods).map(targetNode)).size, 1_100);
+  assert.equal(world.view.get(daemonSets, PLACE)!.status.numberAvailable, 1_100);
 });

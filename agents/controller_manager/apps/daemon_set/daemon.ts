@@ -12,7 +12,10 @@ import { affinityTo, daemonTolerations, type Fit } from "./placement.ts";
 
 /** Counts templates on the set and on pods; older than revisions, and still honoured. */
 const GENERATION_ANNOTATION = "deprecated.daemonset.template.generation";
-const GENERATION_LABEL = "pod-template-generation";
+export const GENERATION_LABEL = "pod-template-generation";
+
+/** The most creates, and the most deletes, of one plan. */
+export const BURST = 250;
 
 /**
  * A node, whether the set needs a pod there, and the set's pods on it, including terminating ones.
@@ -22,14 +25,32 @@ export interface Place extends Fit {
   readonly pods: readonly Pod[];
 }
 
+/** Nodes in the same state. */
+export interface Places {
+  /** It decides for all of them. Only the places of `take` are current enough for a write. */
+  readonly example: Place;
+  readonly count: number;
+  /** @param most 1 or more */
+  take(most: number): readonly Place[];
+}
+
+/** @returns the first places of some groups; no more than one plan can act on */
+export function firstPlaces(groups: readonly Places[], most = BURST): Place[] {
+  const found: Place[] = [];
+  for (const group of groups) {
+    const left = Math.min(most, BURST) - found.length;
+    if (left <= 0) break;
+    found.push(...group.take(left));
+  }
+  return found;
+}
+
 export class Daemon {
   readonly set: DaemonSet;
   readonly hash: string;
-  /** Number of the nodes that need a pod, and have exactly one that is up to date and available. */
-  readonly complete: number;
-  /** The other nodes that have or need a pod. */
-  readonly places: readonly Place[];
-  /** Pods of deleted nodes. */
+  /** The nodes that have or need a pod. */
+  readonly groups: readonly Places[];
+  /** Pods of deleted nodes, at least those that have to be deleted. */
   readonly strays: readonly Pod[];
   readonly nowMillis: number;
   readonly #generation: string | undefined;
@@ -39,8 +60,7 @@ export class Daemon {
       readonly set: DaemonSet;
       /** The current revision's, as pods carry it. */
       readonly hash: string;
-      readonly complete: number;
-      readonly places: readonly Place[];
+      readonly groups: readonly Places[];
       readonly strays: readonly Pod[];
       readonly nowMillis: number;
     },
@@ -50,8 +70,7 @@ export class Daemon {
     this.nowMillis = of.nowMillis;
     const generation = of.set.metadata.annotations?.[GENERATION_ANNOTATION];
     this.#generation = /^\d+$/.test(generation ?? "") ? generation : undefined;
-    this.complete = of.complete;
-    this.places = of.places;
+    this.groups = of.groups;
     this.strays = of.strays;
   }
 

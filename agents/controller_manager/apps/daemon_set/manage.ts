@@ -6,7 +6,7 @@
 import { isReady, isTerminalPhase } from "../../../api/conditions.ts";
 import type { Pod } from "../../../api/types.ts";
 import type { Action } from "../../../runtime/controller.ts";
-import { bySeniority, type Daemon, isLeaving } from "./daemon.ts";
+import { BURST, bySeniority, type Daemon, isLeaving, type Place } from "./daemon.ts";
 import type { FailureBackoff } from "./failure_backoff.ts";
 
 export interface DaemonWork {
@@ -17,42 +17,52 @@ export interface DaemonWork {
   readonly notes: Action[];
 }
 
-/**
- * Compares each node's pods with the desired ones.
- * @param canSurge whether a node may have an old and a new pod at a time
- * @param backoffId of the set in its present generation
- */
-export function manage(
-  daemon: Daemon,
-  of: {
-    readonly canSurge: boolean;
-    readonly backoff: FailureBackoff;
-    readonly backoffId: string;
-  },
-): DaemonWork {
+interface Rules {
+  /** True if a node may have an old and a new pod at a time. */
+  readonly canSurge: boolean;
+  readonly backoff: FailureBackoff;
+  /** Of the set in its present generation. */
+  readonly backoffId: string;
+}
+
+/** Compares each node's pods with the desired ones. */
+export function manage(daemon: Daemon, rules: Rules): DaemonWork {
   const work: DaemonWork = { create: [], delete: [], notes: [] };
-  for (const { node, run, stay, pods } of daemon.places) {
-    if (pods.length === 0) {
-      if (run) work.create.push(node);
-      continue;
-    }
-    const staying = pods.filter((pod) => !isLeaving(pod));
-    if (!stay) {
-      work.delete.push(...staying);
-      continue;
-    }
-    const ended = staying.filter((pod) => replaceEnded(daemon, { pod, node, work, ...of }));
-    const working = staying.filter((pod) => !ended.includes(pod));
-    if (of.canSurge) {
-      // A failed one that has to wait holds up its successor too.
-      const isHeld = ended.some((pod) => !work.delete.includes(pod));
-      if (working.length === 0 && run && !isHeld) work.create.push(node);
-      work.delete.push(...surplusOfPair(daemon, working));
-    } else work.delete.push(...working.sort(bySeniority).slice(1));
+  for (const group of daemon.groups) {
+    // A group of several nodes has no failed pods, so the trial leaves the back-off as it is.
+    if (group.count > 1 && !hasWork(daemon, group.example, rules)) continue;
+    for (const place of group.take(BURST)) managePlace(daemon, place, rules, work);
   }
   // These wait for a deleted node: neither a kubelet nor the pod garbage collector ends them.
-  work.delete.push(...daemon.strays.filter((pod) => !pod.spec.nodeName && !isLeaving(pod)));
+  for (const pod of daemon.strays) if (!pod.spec.nodeName && !isLeaving(pod)) work.delete.push(pod);
   return work;
+}
+
+function hasWork(daemon: Daemon, place: Place, rules: Rules): boolean {
+  const trial: DaemonWork = { create: [], delete: [], notes: [] };
+  managePlace(daemon, place, rules, trial);
+  return trial.create.length + trial.delete.length > 0;
+}
+
+function managePlace(daemon: Daemon, place: Place, rules: Rules, work: DaemonWork): void {
+  const { node, run, stay, pods } = place;
+  if (pods.length === 0) {
+    if (run) work.create.push(node);
+    return;
+  }
+  const staying = pods.filter((pod) => !isLeaving(pod));
+  if (!stay) {
+    work.delete.push(...staying);
+    return;
+  }
+  const ended = staying.filter((pod) => replaceEnded(daemon, { pod, node, work, ...rules }));
+  const working = staying.filter((pod) => !ended.includes(pod));
+  if (rules.canSurge) {
+    // A failed one that has to wait holds up its successor too.
+    const isHeld = ended.some((pod) => !work.delete.includes(pod));
+    if (working.length === 0 && run && !isHeld) work.create.push(node);
+    work.delete.push(...surplusOfPair(daemon, working));
+  } else work.delete.push(...working.sort(bySeniority).slice(1));
 }
 
 /** @returns whether the pod has ended; then it is deleted, now or after a while. */

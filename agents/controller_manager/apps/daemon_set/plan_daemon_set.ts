@@ -14,7 +14,7 @@ import type { Action, Controller, PlanInput, View, Write } from "../../../runtim
 import { OWNER_RETRIES } from "../../../runtime/retries.ts";
 import { statusWrite } from "../../../runtime/status_write.ts";
 import { BY_NODE, nodeIndex } from "../../nodes/plan_node_lifecycle.ts";
-import { claim, controllerOf, owns } from "../../ownership.ts";
+import { claim, controllerOf, ownedBy, owns } from "../../ownership.ts";
 import { untilNextAvailable } from "../../pod_state.ts";
 import {
   claimRevisions,
@@ -25,7 +25,7 @@ import {
   truncate,
 } from "../controller_revisions.ts";
 import { BY_PLACE, Census, changedPlace, placeIndex } from "./census.ts";
-import { Daemon } from "./daemon.ts";
+import { BURST, Daemon } from "./daemon.ts";
 import { FailureBackoff } from "./failure_backoff.ts";
 import { manage } from "./manage.ts";
 import { placementOf } from "./placement.ts";
@@ -35,7 +35,6 @@ import { createsPod, deletesPod } from "../../pod_writes.ts";
 import { after, inOrder } from "../../../runtime/in_order.ts";
 import { daemonProgress } from "./progress.ts";
 
-const BURST = 250;
 /** Pods and nodes often change in bursts; one plan covers a whole burst. */
 const SETTLE_MILLIS = 10;
 
@@ -91,14 +90,14 @@ function planDaemonSet(key: string, input: PlanInput, backoff: FailureBackoff): 
     view,
   });
   const hash = hashOf(history.latest);
-  const census = Census.take({ set, selector, hash }, input);
-  const { places, strays, pods: controlled } = census.open();
-  const members = claim<Pod>({ ...owner, resource: pods, view, controlled });
+  const { groups, hashes, singlePods, strays } = Census.take({ set, selector, hash }, input)
+    .survey();
+  const members = claim<Pod>({ ...owner, resource: pods, view, controlled: singlePods });
   // Adopted and released objects arrive as changes; the next plan continues from there.
   const claims = [...revisions.writes, ...members.writes];
   if (claims.length > 0) return claims;
-  if (history.duplicates.length > 0) return mergeDuplicates(history, members.owned);
-  const daemon = new Daemon({ set, hash, complete: census.complete, places, strays, nowMillis });
+  if (history.duplicates.length > 0) return mergeDuplicates(history, ownedBy(set, pods, view));
+  const daemon = new Daemon({ set, hash, groups, strays, nowMillis });
   const backoffId = `${key} ${set.metadata.uid}/${set.status?.observedGeneration ?? 0}`;
   backoff.forget(key, backoffId);
   const status = statusOf(daemon, history.collisionCount);
@@ -106,9 +105,8 @@ function planDaemonSet(key: string, input: PlanInput, backoff: FailureBackoff): 
   const { minReadySeconds } = set.spec;
   const wait = untilNextAvailable(members.owned, { minReadySeconds, nowMillis });
   if (wait !== undefined) actions.push({ kind: "requeue", afterMillis: wait });
-  const used = new Set(members.owned.map(({ metadata }) => metadata.labels?.[REVISION_LABEL]));
   actions.push(...after(history.writes, planPods(daemon, backoff, backoffId)));
-  actions.push(...truncate(set, history.older, (revision) => used.has(hashOf(revision)), true));
+  actions.push(...truncate(set, history.older, (revision) => hashes.has(hashOf(revision)), true));
   return actions;
 }
 

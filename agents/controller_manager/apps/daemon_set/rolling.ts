@@ -5,7 +5,7 @@
  */
 import { resolveShare } from "../../../api/intstr.ts";
 import type { DaemonSet, Pod } from "../../../api/types.ts";
-import { type Daemon, isLeaving, type Place } from "./daemon.ts";
+import { type Daemon, firstPlaces, isLeaving, type Place, type Places } from "./daemon.ts";
 
 export interface Limits {
   readonly surge: number;
@@ -27,7 +27,6 @@ export function limitsOf({ spec }: DaemonSet, total: number): Limits {
 
 /** The old and the new pod of one node that has pods of the set, or should have. */
 interface Pair {
-  readonly node: string;
   readonly isWanted: boolean;
   readonly updated: Pod | undefined;
   readonly old: Pod | undefined;
@@ -41,13 +40,12 @@ export interface RollingWork {
 }
 
 export function rollForward(daemon: Daemon): RollingWork {
-  const wanted = daemon.complete + daemon.places.filter(({ run }) => run).length;
-  const pairs = daemon.places.filter(({ run, pods }) => run || pods.length > 0)
-    .map((place) => pairOf(daemon, place));
+  const groups = daemon.groups.filter(({ example }) => example.run || example.pods.length > 0);
+  const wanted = groups.reduce((sum, { example, count }) => example.run ? sum + count : sum, 0);
   const { surge, unavailable } = limitsOf(daemon.set, wanted);
   return surge === 0
-    ? { create: [], delete: replaceable(daemon, pairs, unavailable) }
-    : surgeForward(daemon, pairs, { surge, wanted });
+    ? { create: [], delete: replaceable(daemon, groups, unavailable) }
+    : surgeForward(daemon, groups, { surge, wanted });
 }
 
 function pairOf(daemon: Daemon, place: Place): Pair {
@@ -55,7 +53,6 @@ function pairOf(daemon: Daemon, place: Place): Pair {
   const updated = pods.filter((pod) => daemon.isUpdated(pod));
   const old = pods.filter((pod) => !daemon.isUpdated(pod));
   return {
-    node: place.node,
     isWanted: place.run,
     updated: updated[0],
     old: old[0],
@@ -63,55 +60,60 @@ function pairOf(daemon: Daemon, place: Place): Pair {
   };
 }
 
+function oldPodsOf(daemon: Daemon, places: readonly Place[]): Pod[] {
+  return places.map((place) => pairOf(daemon, place).old!);
+}
+
 /** Old pods that are down already, and of the others as many as may be missing. */
-function replaceable(daemon: Daemon, pairs: readonly Pair[], unavailable: number): Pod[] {
-  const down: Pod[] = [];
-  const working: Pod[] = [];
+function replaceable(daemon: Daemon, groups: readonly Places[], unavailable: number): Pod[] {
+  const down: Places[] = [];
+  const working: Places[] = [];
   let missing = 0;
-  for (const { updated, old, isCrowded } of pairs) {
-    if (isCrowded || (updated === undefined) === (old === undefined)) missing++;
-    else if (updated !== undefined) missing += daemon.isAvailable(updated) ? 0 : 1;
-    else if (daemon.isAvailable(old!)) working.push(old!);
+  for (const group of groups) {
+    const { updated, old, isCrowded } = pairOf(daemon, group.example);
+    if (isCrowded || (updated === undefined) === (old === undefined)) missing += group.count;
+    else if (updated !== undefined) missing += daemon.isAvailable(updated) ? 0 : group.count;
+    else if (daemon.isAvailable(old!)) working.push(group);
     else {
-      down.push(old!);
-      missing++;
+      down.push(group);
+      missing += group.count;
     }
   }
-  return [...down, ...working.slice(0, Math.max(0, unavailable - missing))];
+  return oldPodsOf(daemon, [...firstPlaces(down), ...firstPlaces(working, unavailable - missing)]);
 }
 
 function surgeForward(
   daemon: Daemon,
-  pairs: readonly Pair[],
+  groups: readonly Places[],
   limits: { readonly surge: number; readonly wanted: number },
 ): RollingWork {
-  const create: string[] = [];
-  const candidates: string[] = [];
-  const done: Pod[] = [];
-  /** Outdated pods on nodes that need none. */
-  const unwanted: Pod[] = [];
+  const down: Places[] = [];
+  const candidates: Places[] = [];
+  const done: Places[] = [];
+  /** Nodes that have an outdated pod, and need none. */
+  const unwanted: Places[] = [];
   let surging = 0;
-  let available = daemon.complete;
-  for (const { node, isWanted, updated, old, isCrowded } of pairs) {
+  let available = 0;
+  for (const group of groups) {
+    const { isWanted, updated, old, isCrowded } = pairOf(daemon, group.example);
     if (isCrowded) {
-      surging++;
+      surging += group.count;
       continue;
     }
     const first = old ?? updated;
-    if (first !== undefined && daemon.isAvailable(first)) available++;
+    if (first !== undefined && daemon.isAvailable(first)) available += group.count;
     if (old === undefined) continue;
     if (updated !== undefined) {
-      if (daemon.isAvailable(updated)) done.push(old);
-      else surging++;
-      continue;
-    }
-    if (daemon.isAvailable(old)) isWanted ? candidates.push(node) : unwanted.push(old);
-    else isWanted ? create.push(node) : done.push(old);
+      if (daemon.isAvailable(updated)) done.push(group);
+      else surging += group.count;
+    } else if (daemon.isAvailable(old)) (isWanted ? candidates : unwanted).push(group);
+    else (isWanted ? down : done).push(group);
   }
+  const surged = [...firstPlaces(down), ...firstPlaces(candidates, limits.surge - surging)];
   // An unwanted pod serves until as many others are available as there should be.
-  const spare = Math.max(0, available - limits.wanted);
+  const spare = firstPlaces(unwanted, available - limits.wanted);
   return {
-    create: [...create, ...candidates.slice(0, Math.max(0, limits.surge - surging))],
-    delete: [...done, ...unwanted.slice(0, spare)],
+    create: surged.map(({ node }) => node),
+    delete: oldPodsOf(daemon, [...firstPlaces(done), ...spare]),
   };
 }

@@ -8,25 +8,25 @@ import { withoutZeros } from "../../../runtime/status_write.ts";
 import { bySeniority, type Daemon } from "./daemon.ts";
 
 export function statusOf(daemon: Daemon, collisionCount: number | undefined): DaemonSetStatus {
-  const { set, complete } = daemon;
-  let desired = complete;
-  let current = complete;
+  const { set } = daemon;
+  let desired = 0;
+  let current = 0;
   let misscheduled = 0;
-  let ready = complete;
-  let updated = complete;
-  let available = complete;
-  for (const { run, pods } of daemon.places) {
+  let ready = 0;
+  let updated = 0;
+  let available = 0;
+  for (const { example: { run, pods }, count } of daemon.groups) {
     if (!run) {
-      if (pods.length > 0) misscheduled++;
+      if (pods.length > 0) misscheduled += count;
       continue;
     }
-    desired++;
+    desired += count;
     if (pods.length === 0) continue;
-    current++;
+    current += count;
     const first = pods.length === 1 ? pods[0] : pods.toSorted(bySeniority)[0];
-    if (isReady(first)) ready++;
-    if (daemon.isAvailable(first)) available++;
-    if (daemon.isUpdated(first)) updated++;
+    if (isReady(first)) ready += count;
+    if (daemon.isAvailable(first)) available += count;
+    if (daemon.isUpdated(first)) updated += count;
   }
   const { conditions } = set.status ?? {};
   return {
