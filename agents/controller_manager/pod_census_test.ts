@@ -40,7 +40,7 @@ function replicasOf(choice: number) {
 type SpecOf = (choice: number, fixed: number) => object;
 
 const OWNERS: readonly (readonly [Resource, () => Controller, SpecOf])[] = [
-  [resources.replicaSets, () => replicaSetController, replicasOf],
+  [resources.replicaSets, replicaSetController, replicasOf],
   [resources.statefulSets, () => statefulSetController, (choice, fixed) => ({
     ...replicasOf(choice),
     podManagementPolicy: fixed % 2 ? "Parallel" : "OrderedReady",

@@ -152,8 +152,8 @@ export function controllerRows(
 ): KindsController[] {
   const rows: KindsController[] = [
     deploymentController,
-    replicaSetController,
-    replicationController,
+    replicaSetController(),
+    replicationController(),
     statefulSetController,
     daemonSetController(),
     disruptionController(kinds, config.disruptionWorkers),

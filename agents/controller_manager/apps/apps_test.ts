@@ -456,8 +456,8 @@ function planPods(spec: Record<string, unknown>, members: Pod[], fields: Partial
     },
     ...fields,
   };
-  const view = memoryView(replicaSetController, [[replicaSets, [of]], [pods, members]]);
-  return replicaSetController.plan("default/rs", { view, nowMillis: START });
+  const view = memoryView(replicaSetController(), [[replicaSets, [of]], [pods, members]]);
+  return replicaSetController().plan("default/rs", { view, nowMillis: START });
 }
 
 function batchOf(actions: readonly Action[]) {
@@ -517,7 +517,9 @@ Deno.test("replica set: a ready pod is available after minReadySeconds", () => {
 });
 
 Deno.test("a ReplicaSet is planned only for updates of pods that can change its counts", () => {
-  const { ignoreUpdate } = replicaSetController.watches.find(({ resource }) => resource === pods)!;
+  const { ignoreUpdate } = replicaSetController().watches.find(({ resource }) =>
+    resource === pods
+  )!;
   const ready = (status: string, seconds: number) => ({
     conditions: [{ type: "Ready", status, lastTransitionTime: formatTime(START + seconds * 1000) }],
   });

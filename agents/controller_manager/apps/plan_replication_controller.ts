@@ -9,12 +9,14 @@ import type { Controller } from "../../runtime/controller.ts";
 import { replicaController } from "./plan_replica_set.ts";
 
 /** The row of run.ts. */
-export const replicationController: Controller = replicaController({
-  name: "replication-controller",
-  resource: replicationControllers,
-  asReplicaSet,
-  countsTerminating: false,
-});
+export function replicationController(): Controller {
+  return replicaController({
+    name: "replication-controller",
+    resource: replicationControllers,
+    asReplicaSet,
+    countsTerminating: false,
+  });
+}
 
 /** Its selector is a plain set of labels; an empty one selects nothing. */
 function asReplicaSet(object: KubeObject): ReplicaSet {

@@ -42,11 +42,11 @@ const pod = (name: string, labels: Record<string, string>, owner?: string): Kube
 });
 
 function plan(object: KubeObject, members: KubeObject[]) {
-  const view = memoryView(replicationController, [[replicationControllers, [object]], [
-    pods,
-    members,
-  ]]);
-  return replicationController.plan("default/rc", { view, nowMillis: START });
+  const view = memoryView(replicationController(), [
+    [replicationControllers, [object]],
+    [pods, members],
+  ]);
+  return replicationController().plan("default/rc", { view, nowMillis: START });
 }
 
 Deno.test("replication controller: creates missing pods as their controller", () => {

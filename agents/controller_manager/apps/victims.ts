@@ -10,7 +10,7 @@ import { isActive, readySinceMillis } from "../pod_state.ts";
 const DELETION_COST = "controller.kubernetes.io/pod-deletion-cost";
 const PHASE_ORDER: Readonly<Record<string, number>> = { Pending: 0, Unknown: 1, Running: 2 };
 
-interface Ranked {
+export interface Ranked {
   readonly pod: Pod;
   readonly assigned: boolean;
   readonly phase: number;
@@ -19,9 +19,13 @@ interface Ranked {
   /** Active pods of the same owner's ReplicaSets on the same node. */
   readonly colocated: number;
   readonly readyMillis: number | undefined;
+  /** The order of magnitude of the time since then. */
+  readonly readyAge: number;
   readonly restarts: number;
   readonly sidecarRestarts: number;
   readonly createdMillis: number;
+  /** The order of magnitude of the time since then. */
+  readonly createdAge: number;
 }
 
 export interface VictimOptions {
@@ -44,18 +48,20 @@ export function chooseVictims(options: VictimOptions): Pod[] {
     if (isActive(pod)) onNode.set(node, (onNode.get(node) ?? 0) + 1);
   }
   return pods
-    .map((pod) => rank(pod, onNode.get(pod.spec.nodeName ?? "") ?? 0))
-    .sort((left, right) => compare(left, right, nowMillis))
+    .map((pod) => rank(pod, onNode.get(pod.spec.nodeName ?? "") ?? 0, nowMillis))
+    .sort(compareRanks)
     .slice(0, count)
     .map((ranked) => ranked.pod);
 }
 
-function rank(pod: Pod, colocated: number): Ranked {
+export function rank(pod: Pod, colocated: number, nowMillis: number): Ranked {
   const cost = pod.metadata.annotations?.[DELETION_COST] ?? "0";
   const statuses = pod.status?.containerStatuses ?? [];
   const sidecarStatuses = (pod.status?.initContainerStatuses ?? []).filter(({ name }) =>
     pod.spec.initContainers?.some((one) => one.name === name && one.restartPolicy === "Always")
   );
+  const readyMillis = readySinceMillis(pod);
+  const createdMillis = parseMillis(pod.metadata.creationTimestamp);
   return {
     pod,
     assigned: Boolean(pod.spec.nodeName),
@@ -63,10 +69,12 @@ function rank(pod: Pod, colocated: number): Ranked {
     ready: isReady(pod),
     cost: /^(0|-?[1-9]\d*)$/.test(cost) ? Number(cost) : 0,
     colocated,
-    readyMillis: readySinceMillis(pod),
+    readyMillis,
+    readyAge: magnitude(nowMillis - (readyMillis ?? NaN)),
     restarts: mostRestarts(statuses),
     sidecarRestarts: mostRestarts(sidecarStatuses),
-    createdMillis: parseMillis(pod.metadata.creationTimestamp),
+    createdMillis,
+    createdAge: magnitude(nowMillis - createdMillis),
   };
 }
 
@@ -74,50 +82,35 @@ function mostRestarts(statuses: readonly ContainerStatus[]): number {
   return statuses.reduce((most, status) => Math.max(most, status.restartCount), 0);
 }
 
-/** Negative if `left` is deleted first. */
-function compare(left: Ranked, right: Ranked, nowMillis: number): number {
+/**
+ * Negative if `left` is deleted first. The newer pod is deleted first, but ages are compared only by
+ * order of magnitude, so that the choice between two old pods varies.
+ */
+export function compareRanks(left: Ranked, right: Ranked): number {
   if (left.assigned !== right.assigned) return left.assigned ? 1 : -1;
   if (left.phase !== right.phase) return left.phase - right.phase;
   if (left.ready !== right.ready) return left.ready ? 1 : -1;
   if (left.cost !== right.cost) return left.cost - right.cost;
   if (left.colocated !== right.colocated) return right.colocated - left.colocated;
-  if (left.ready && left.readyMillis !== right.readyMillis) {
-    return compareAges(left, right, {
-      left: left.readyMillis ?? NaN,
-      right: right.readyMillis ?? NaN,
-      nowMillis,
-    });
-  }
+  if (left.readyAge !== right.readyAge) return left.readyAge - right.readyAge;
+  if (left.readyMillis !== right.readyMillis) return compareUids(left, right);
   if (left.restarts !== right.restarts) return right.restarts - left.restarts;
   if (left.sidecarRestarts !== right.sidecarRestarts) {
     return right.sidecarRestarts - left.sidecarRestarts;
   }
-  if (left.createdMillis === right.createdMillis) return 0;
-  return compareAges(left, right, {
-    left: left.createdMillis,
-    right: right.createdMillis,
-    nowMillis,
-  });
+  if (left.createdAge !== right.createdAge) return left.createdAge - right.createdAge;
+  return left.createdMillis === right.createdMillis ? 0 : compareUids(left, right);
 }
 
-/**
- * The newer pod is deleted first, but ages are compared only by order of magnitude, so that the
- * choice between two old pods varies.
- */
-function compareAges(
-  left: Ranked,
-  right: Ranked,
-  ages: { readonly left: number; readonly right: number; readonly nowMillis: number },
-): number {
-  if (Number.isNaN(ages.left)) return -1;
-  if (Number.isNaN(ages.right)) return 1;
-  const difference = magnitude(ages.nowMillis - ages.left) - magnitude(ages.nowMillis - ages.right);
-  if (difference !== 0) return difference;
-  const [leftUid, rightUid] = [left.pod.metadata.uid ?? "", right.pod.metadata.uid ?? ""];
-  return leftUid < rightUid ? -1 : leftUid > rightUid ? 1 : 0;
+function compareUids(left: Ranked, right: Ranked): number {
+  const leftUid = left.pod.metadata.uid ?? "";
+  const rightUid = right.pod.metadata.uid ?? "";
+  if (leftUid === rightUid) return 0;
+  return leftUid < rightUid ? -1 : 1;
 }
 
-/** The power of two of an age in nanoseconds. */
+/** The power of two of an age in nanoseconds. An unknown age is the lowest. */
 function magnitude(ageMillis: number): number {
+  if (Number.isNaN(ageMillis)) return -2;
   return ageMillis > 0 ? Math.trunc(Math.log2(ageMillis * 1e6)) : -1;
 }

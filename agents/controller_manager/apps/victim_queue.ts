@@ -1,0 +1,185 @@
+/**
+ * PURE. The pods of large ReplicaSets in the order of victims.ts, retained between the steps of a
+ * scale-down. Time, and deletions on its node, can only move a pod back in that order. So a pod is
+ * ranked again only when it comes first, when it changes, or when its node gets another pod.
+ */
+import type { KubeObject } from "../../api/meta.ts";
+import { pods } from "../../api/resources.ts";
+import type { Pod } from "../../api/types.ts";
+import type { Change } from "../../client/informer.ts";
+import type { View } from "../../runtime/controller.ts";
+import { Heap } from "../../runtime/heap.ts";
+import { controllerOf, ownedBy } from "../ownership.ts";
+import type { PodCensus } from "../pod_census.ts";
+import { isActive } from "../pod_state.ts";
+import { compareRanks, rank, type Ranked } from "./victims.ts";
+
+/** A queue is dropped if it was not used for this long. */
+export const QUEUE_MILLIS = 30_000;
+
+/** One step of a scale-down. */
+export interface VictimRequest {
+  readonly replicaSet: KubeObject;
+  /** The ReplicaSets of the same owner, including this one. */
+  readonly family: readonly KubeObject[];
+  /** Has the ReplicaSet's pods; none of them waits for its adoption or release. */
+  readonly census: PodCensus;
+  /** The group of its active pods. */
+  readonly group: string;
+  readonly count: number;
+  readonly view: View;
+  readonly nowMillis: number;
+}
+
+/** The queues of one controller; safe to lose. */
+export class VictimQueues {
+  /** By the key of the ReplicaSet. */
+  readonly #queues = new Map<string, VictimQueue>();
+  /** By the uid of each ReplicaSet whose pods they depend on. */
+  readonly #followers = new Map<string, Set<VictimQueue>>();
+
+  /** Must be called with every change of a pod. */
+  observe({ object, old }: Change): void {
+    if (this.#queues.size === 0) return;
+    for (const version of old === undefined ? [object] : [object, old]) {
+      const followers = this.#followers.get(controllerOf(version)?.uid ?? "");
+      for (const queue of followers ?? []) queue.changed.add(version.metadata.name!);
+    }
+  }
+
+  /** @returns `count` pods, in the order in which to delete them */
+  choose(key: string, request: VictimRequest): Pod[] {
+    let queue = this.#queues.get(key);
+    if (!queue?.isValidFor(request)) {
+      this.#drop(key);
+      queue = new VictimQueue(request);
+      this.#queues.set(key, queue);
+      for (const uid of queue.family) {
+        this.#followers.set(uid, (this.#followers.get(uid) ?? new Set()).add(queue));
+      }
+    }
+    return queue.take(request);
+  }
+
+  /**
+   * Drops the queue of a key if it is no longer in use.
+   * @returns true if the key still has a queue
+   */
+  expire(key: string, nowMillis: number): boolean {
+    const queue = this.#queues.get(key);
+    if (queue === undefined) return false;
+    const isInUse = Math.abs(nowMillis - queue.usedMillis) < QUEUE_MILLIS;
+    if (!isInUse) this.#drop(key);
+    return isInUse;
+  }
+
+  #drop(key: string): void {
+    const queue = this.#queues.get(key);
+    this.#queues.delete(key);
+    for (const uid of queue?.family ?? []) {
+      const followers = this.#followers.get(uid)!;
+      followers.delete(queue!);
+      if (followers.size === 0) this.#followers.delete(uid);
+    }
+  }
+}
+
+/** An entry of the heap; it is void if `#entries` has another one for its pod. */
+interface Entry {
+  readonly ranked: Ranked;
+  /** Orders pods with equal ranks. */
+  readonly arrival: number;
+}
+
+class VictimQueue {
+  /** The uids of the ReplicaSets of the same owner. */
+  readonly family: ReadonlySet<string>;
+  /** The names of the family's pods that have changed since the last step. */
+  readonly changed = new Set<string>();
+  usedMillis: number;
+  readonly #uid: string | undefined;
+  readonly #heap = new Heap<Entry>((left, right) =>
+    compareRanks(left.ranked, right.ranked) || left.arrival - right.arrival
+  );
+  /** Of the ReplicaSet's active pods, by name. */
+  readonly #entries = new Map<string, Entry>();
+  /** The node of each active, bound pod of the family, by name. */
+  readonly #nodes = new Map<string, string>();
+  /** The names of the same pods, by node. */
+  readonly #onNode = new Map<string, Set<string>>();
+  #arrivals = 0;
+
+  constructor({ replicaSet, family, census, group, view, nowMillis }: VictimRequest) {
+    this.#uid = replicaSet.metadata.uid;
+    this.family = new Set(family.map(({ metadata }) => metadata.uid!));
+    this.usedMillis = nowMillis;
+    for (const member of family) {
+      for (const pod of ownedBy<Pod>(member, pods, view)) this.#place(pod.metadata.name!, pod);
+    }
+    for (const pod of census.pods(group)) this.#enter(pod);
+  }
+
+  isValidFor({ replicaSet, family, nowMillis }: VictimRequest): boolean {
+    const isSameFamily = family.length === this.family.size &&
+      family.every(({ metadata }) => this.family.has(metadata.uid!));
+    const isMostlyVoid = this.#heap.size > 8 * this.#entries.size;
+    return replicaSet.metadata.uid === this.#uid && isSameFamily && !isMostlyVoid &&
+      nowMillis >= this.usedMillis;
+  }
+
+  take(request: VictimRequest): Pod[] {
+    this.usedMillis = request.nowMillis;
+    this.#update(request);
+    const taken: Entry[] = [];
+    while (taken.length < request.count && this.#heap.size > 0) {
+      const entry = this.#heap.pop()!;
+      const { pod } = entry.ranked;
+      if (this.#entries.get(pod.metadata.name!) !== entry) continue;
+      if (compareRanks(entry.ranked, this.#rank(pod)) === 0) taken.push(entry);
+      else this.#enter(pod);
+    }
+    // Their deletion can fail.
+    for (const entry of taken) this.#heap.push(entry);
+    return taken.map(({ ranked }) => ranked.pod);
+  }
+
+  #update({ replicaSet: { metadata: { namespace } }, census, view }: VictimRequest): void {
+    const fuller = new Set<string>();
+    for (const name of this.changed) {
+      const before = this.#nodes.get(name);
+      this.#place(name, view.get<Pod>(pods, { namespace, name }));
+      const node = this.#nodes.get(name);
+      if (node !== undefined && node !== before) fuller.add(node);
+    }
+    for (const node of fuller) for (const name of this.#onNode.get(node)!) this.changed.add(name);
+    for (const name of this.changed) {
+      const pod = census.pod(name);
+      if (pod !== undefined && isActive(pod)) this.#enter(pod);
+      else this.#entries.delete(name);
+    }
+    this.changed.clear();
+  }
+
+  /** Records the node of a pod. All unbound pods are equal in this respect, and need no count. */
+  #place(name: string, pod: Pod | undefined): void {
+    this.#onNode.get(this.#nodes.get(name) ?? "")?.delete(name);
+    const node = pod?.spec.nodeName;
+    if (!node || !isActive(pod) || !this.family.has(controllerOf(pod)?.uid ?? "")) {
+      return void this.#nodes.delete(name);
+    }
+    this.#nodes.set(name, node);
+    this.#onNode.set(node, (this.#onNode.get(node) ?? new Set()).add(name));
+  }
+
+  #enter(pod: Pod): void {
+    const name = pod.metadata.name!;
+    const arrival = this.#entries.get(name)?.arrival ?? this.#arrivals++;
+    const entry = { ranked: this.#rank(pod), arrival };
+    this.#entries.set(name, entry);
+    this.#heap.push(entry);
+  }
+
+  #rank(pod: Pod): Ranked {
+    return rank(pod, this.#onNode.get(pod.spec.nodeName ?? "")?.size ?? 0, this.usedMillis);
+  }
+}
