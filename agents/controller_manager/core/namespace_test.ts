@@ -4,8 +4,9 @@
  */
 import assert from "node:assert/strict";
 import { memoryView } from "../../../tests/fakes/memory_view.ts";
+import { ObjectWorld } from "../../../tests/fakes/object_world.ts";
 import { placeholderOf } from "../../api/row.ts";
-import type { Action } from "../../runtime/controller.ts";
+import type { Action, Controller } from "../../runtime/controller.ts";
 import type { KubeObject } from "../../api/meta.ts";
 import { configMaps, namespaces, networkPolicies, pods } from "../../api/resources.ts";
 import { ServedKinds } from "../kinds/served_kinds.ts";
@@ -78,4 +79,44 @@ Deno.test("objects that only a failed watch still shows don't hold a namespace",
     assert.equal(update?.subresource, subresource);
     namespace = update.object;
   }
+});
+
+Deno.test("while a namespace empties, a plan lists nothing, and reports what a full count does", async () => {
+  const own = namespaceController(new ServedKinds());
+  let lists = 0;
+  const controller: Controller = {
+    ...own,
+    plan(key, input) {
+      const list: typeof input.view.list = (...args) => {
+        lists++;
+        return input.view.list(...args);
+      };
+      const actions = own.plan(key, { ...input, view: { ...input.view, list } });
+      assert.deepEqual(actions, own.plan(key, { ...input, recall: undefined }));
+      return actions.filter(({ kind }) => kind !== "deleteCollection");
+    },
+  };
+  const world = new ObjectWorld([controller]);
+  const spec = { finalizers: ["kubernetes"] };
+  world.create(namespaces, { metadata: { name: "n", deletionTimestamp }, spec });
+  const map = world.create(configMaps, inNamespace("c", { finalizers: ["a"] }));
+  const all = ["a", "a", "b", "c"].map((finalizer, at) =>
+    world.create(pods, inNamespace(`p${at}`, { finalizers: [finalizer] }))
+  );
+  await world.run(controller, "n");
+  lists = 0;
+  for (
+    const change of [
+      ...all.map((pod) => () => world.delete(pods, pod, true)),
+      () => world.remove(configMaps, map),
+      () => world.create(pods, inNamespace("late")),
+      ...all.slice(1).map((pod) => () => world.remove(pods, pod)),
+    ]
+  ) {
+    change();
+    await world.run(controller, "n");
+  }
+  assert.equal(lists, 0);
+  const status = JSON.stringify(world.view.get(namespaces, { name: "n" })!.status);
+  assert.match(status, /remaining: pods. has 2 resource instances".*: a in 1 resource instances"/);
 });

@@ -12,6 +12,7 @@ import { isEvents } from "../../api/resource_names.ts";
 import type { Action, Call, PlanInput, Watch } from "../../runtime/controller.ts";
 import { inOrder } from "../../runtime/in_order.ts";
 import { hasVerbs, type KindsController, type ServedKinds } from "../kinds/served_kinds.ts";
+import { NamespaceCensus, partOf, Remainder } from "./namespace_census.ts";
 import { type Content, type ContentRequest, listContent } from "./namespace_content.ts";
 import { statusWrite } from "../../runtime/status_write.ts";
 import type { StatusCondition } from "../../api/types.ts";
@@ -57,7 +58,17 @@ function watchOf(resource: Resource): Watch | undefined {
     settleMillis: 20,
     keysIn: namespaces,
     keysOf: ({ metadata }) => metadata.deletionTimestamp === undefined ? [] : [metadata.namespace!],
+    partsOf(object, view) {
+      const name = object.metadata.namespace!;
+      return isEmptied(view.get(namespaces, { name })) ? [[name, partOf(resource, object)]] : [];
+    },
   };
+}
+
+/** True if a namespace waits for the deletion of its contents. */
+function isEmptied(namespace: KubeObject | undefined): namespace is KubeObject {
+  return namespace?.metadata.deletionTimestamp !== undefined &&
+    namespace.spec?.finalizers?.includes(FINALIZER) === true;
 }
 
 /** Context of one plan. */
@@ -73,15 +84,13 @@ interface Context extends PlanInput {
 function planNamespace(key: string, input: PlanInput, kinds: ServedKinds): Action[] {
   const { view } = input;
   const namespace = view.get(namespaces, { name: key });
-  if (namespace === undefined || namespace.metadata.deletionTimestamp === undefined) return [];
-  if (!namespace.spec?.finalizers?.includes(FINALIZER)) return [];
+  if (!isEmptied(namespace)) return [];
   const afterMillis = graceLeftMillis(namespace, input.nowMillis);
   if (afterMillis > 0) return [{ kind: "requeue", afterMillis }];
   const context = { ...input, namespace, key, discovery: discoveryVerdict(kinds) };
   const content = kinds.all().filter(isContent);
-  const seen = content.filter((resource) => view.hasSynced(resource))
-    .map((resource) => ({ resource, objects: view.list(resource, key) }))
-    .filter(({ objects }) => objects.length > 0);
+  const watched = content.filter((resource) => view.hasSynced(resource));
+  const seen = NamespaceCensus.take(namespace, watched, input).left;
   if (seen.some(({ resource }) => resource === pods)) {
     return [...clear(seen, key), ...conclude(context, seen)];
   }
@@ -90,7 +99,7 @@ function planNamespace(key: string, input: PlanInput, kinds: ServedKinds): Actio
   const doubtful = content.filter((one) =>
     !view.hasSynced(one) || (one.isPlaceholder && seen.some(({ resource }) => resource === one))
   );
-  const next = (listed: readonly Content[]): Action[] =>
+  const next = (listed: readonly Remainder[]): Action[] =>
     trusted.length + listed.length > 0
       ? conclude(context, [...trusted, ...listed])
       // Informers lag, so only the API server can confirm that nothing is left.
@@ -112,28 +121,30 @@ function graceLeftMillis({ metadata }: KubeObject, nowMillis: number): number {
 
 function listAndClear(
   request: ContentRequest,
-  next: (listed: readonly Content[]) => Action[],
+  next: (listed: readonly Remainder[]) => Action[],
 ): Call<ContentRequest, readonly Content[]> {
   return {
     kind: "call",
     request,
-    next: (listed) => [...clear(listed, request.namespace), ...next(listed)],
+    next(listed) {
+      const left = listed.map((one) => new Remainder(one.resource, one.objects, one.problem));
+      return [...clear(left, request.namespace), ...next(left)];
+    },
   };
 }
 
-function clear(left: readonly Content[], namespace: string): Action[] {
+function clear(left: readonly Remainder[], namespace: string): Action[] {
   // Pods are deleted before the objects that protect them, such as NetworkPolicies.
   const first = left.filter(({ resource }) => resource === pods);
-  return (first.length > 0 ? first : left).flatMap(({ resource, objects }): Action[] => {
-    const alive = objects.filter(({ metadata }) => metadata.deletionTimestamp === undefined);
-    return alive.length > 0 && hasVerbs(resource, "deletecollection")
+  return (first.length > 0 ? first : left).flatMap(({ resource, alive }): Action[] =>
+    alive.size > 0 && hasVerbs(resource, "deletecollection")
       ? [{ kind: "deleteCollection", resource, namespace }]
-      : alive.map((object) => ({ kind: "delete", resource, object }));
-  });
+      : Array.from(alive.values(), (object) => ({ kind: "delete", resource, object }))
+  );
 }
 
 /** Reports what is left, or finalizes the namespace. */
-function conclude(context: Context, left: readonly Content[]): Action[] {
+function conclude(context: Context, left: readonly Remainder[]): Action[] {
   const { discovery, key, namespace, nowMillis } = context;
   const report = statusWrite(namespaces, namespace, statusOf(context, left));
   if (left.length > 0 || discovery.status === "True") {
@@ -150,17 +161,20 @@ function conclude(context: Context, left: readonly Content[]): Action[] {
   if (report.length > 0) return [clearEvents, ...report];
   const finalizers = namespace.spec.finalizers.filter((one: string) => one !== FINALIZER);
   const object = { ...namespace, spec: { ...namespace.spec, finalizers } };
-  return inOrder([clearEvents], [{
-    kind: "update",
-    resource: namespaces,
-    subresource: "finalize",
-    object,
-  }]);
+  return inOrder(
+    [clearEvents],
+    [{
+      kind: "update",
+      resource: namespaces,
+      subresource: "finalize",
+      object,
+    }],
+  );
 }
 
-function statusOf(context: Context, left: readonly Content[]): KubeObject {
+function statusOf(context: Context, left: readonly Remainder[]): KubeObject {
   const { discovery, namespace, nowMillis } = context;
-  const remainder = remainderVerdicts(left.filter(({ objects }) => objects.length > 0));
+  const remainder = remainderVerdicts(left.filter(({ count }) => count > 0));
   const conditions = [discovery, PARSED, contentVerdict(context, left), ...remainder].reduce<
     StatusCondition[]
   >(
@@ -190,7 +204,7 @@ function discoveryVerdict({ undiscovered }: ServedKinds): StatusCondition {
   return { type, status: "True", reason: "DiscoveryFailed", message };
 }
 
-function contentVerdict({ failure }: PlanInput, left: readonly Content[]): StatusCondition {
+function contentVerdict({ failure }: PlanInput, left: readonly Remainder[]): StatusCondition {
   const type = "NamespaceDeletionContentFailure";
   const problems = left.flatMap(({ problem }) => problem ?? []);
   if (failure?.during === "deleteCollection" || failure?.during === "delete") {
@@ -205,16 +219,14 @@ function contentVerdict({ failure }: PlanInput, left: readonly Content[]): Statu
   return { type, status: "True", reason: "ContentDeletionFailed", message };
 }
 
-function remainderVerdicts(left: readonly Content[]): StatusCondition[] {
+function remainderVerdicts(left: readonly Remainder[]): StatusCondition[] {
   const remaining = left
-    .map(({ resource, objects }) =>
-      `${resourceNameOf(resource)} has ${objects.length} resource instances`
-    )
+    .map(({ resource, count }) => `${resourceNameOf(resource)} has ${count} resource instances`)
     .sort();
   const byFinalizer = new Map<string, number>();
-  for (const { objects } of left) {
-    for (const finalizer of objects.flatMap((object) => object.metadata.finalizers ?? [])) {
-      byFinalizer.set(finalizer, (byFinalizer.get(finalizer) ?? 0) + 1);
+  for (const { finalizers } of left) {
+    for (const [finalizer, count] of finalizers) {
+      byFinalizer.set(finalizer, (byFinalizer.get(finalizer) ?? 0) + count);
     }
   }
   const finalizing = [...byFinalizer]
