@@ -285,7 +285,10 @@ Deno.test("bare metal: only a Service that had a port of the ingress proxy keeps
   };
   const served = () =>
     ["old", "new"].filter((name) => find<Service>(services, name)?.status?.loadBalancer?.ingress);
-  const refusals = async () => (await observeRefusals(client)).map(({ what }) => what).join();
+  const refusals = async () => {
+    const { items } = await client.list(nodes);
+    return (await observeRefusals(client, items)).map(({ what }) => what).join();
+  };
   await client.create(nodes, nodeOf("n1"));
   await client.create(services, serviceOf("old"));
   await settle();

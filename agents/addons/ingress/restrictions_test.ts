@@ -79,7 +79,7 @@ function ask({ ingress }: World, host: string, more: object = {}): Promise<strin
 async function untilRefused(client: Client, expected: readonly string[]): Promise<string[]> {
   let texts: string[] = [];
   await untilPasses(async () => {
-    texts = (await observeRefusals(client)).map(({ what }) => what);
+    texts = (await observeRefusals(client, [])).map(({ what }) => what);
     assert.deepEqual(texts.map((text) => text.split(" ", 2).join(" ")), expected);
   });
   return texts;

@@ -20,8 +20,7 @@ import type { Resource } from "../../api/resource.ts";
 import type { EndpointSlice } from "../../api/types.ts";
 import type { Client } from "../../client/client.ts";
 import { type Clock, sleep, systemClock } from "../../machine/clock.ts";
-import { compareClocks, namesClocks } from "../../client/clock_difference.ts";
-import { Informer } from "../../client/informer.ts";
+import { compareClocks } from "../../client/clock_difference.ts";
 import { StartupError } from "../../machine/startup_error.ts";
 import { readKubeconfig } from "../../start/processes/component.ts";
 import { planCheck } from "../install/plan_check.ts";
@@ -33,6 +32,7 @@ import type { SnapshotPlace } from "../snapshots/contract.ts";
 import { readVersion, withVersionAccess } from "../storage_version/change.ts";
 import { NAMESPACE, reportOf, serverReports } from "../upgrade/mailbox.ts";
 import type { Report } from "../upgrade/orders.ts";
+import { Digest, type DigestOptions } from "./digest.ts";
 import { observeKeptObjects } from "./kept_objects.ts";
 import { keptVolumes } from "./kept_volumes.ts";
 import { observeLimits } from "./observe_limits.ts";
@@ -45,6 +45,7 @@ import {
   planStatus,
   quorumProblem,
 } from "./plan_status.ts";
+import { reduceLease, reduceNode, reducePod } from "./reduce_objects.ts";
 import { observeRefusals } from "./refusals.ts";
 import { observeUnserved } from "./unserved.ts";
 import { volumesDirectories } from "./volume_problems.ts";
@@ -76,16 +77,18 @@ export function observeStatus(
     const quorum = quorumProblem(await observeServers(dataDir));
     if (quorum !== null) throw new StartupError(quorum.what, quorum.advice);
     const { mtime } = await Deno.stat(join(dataDir, "pki/ca.crt"));
-    const [ownNodes, ownPods] = [follow(client, nodes), follow(client, pods)];
+    const ownNodes = follow(client, nodes, reduceNode);
+    const ownPods = follow(client, pods, reducePod);
+    const nodeLeases = follow(client, leases, reduceLease, "kube-node-lease");
     const workloads = [deployments, statefulSets, daemonSets, jobs]
-      .map((resource) => ({ kind: resource.kind, ...follow(client, resource) }));
+      .map((resource) => follow(client, resource, (one) => ({ ...one, kind: resource.kind })));
     const volumes = follow(client, persistentVolumes);
     const aggregated = follow(client, apiServices);
-    const followed = [ownNodes, ownPods, volumes, aggregated, ...workloads];
+    const followed = [ownNodes, ownPods, nodeLeases, volumes, aggregated, ...workloads];
     const snapshots = remember(SNAPSHOT_MILLIS, observeSnapshots(dataDir, openPlace));
     const clocks = remember(CLOCKS_MILLIS, () =>
       // A server that fails later is shown, and does not end the command.
-      observeClocks(client).catch(() => ({
+      observeClocks(client, nodeLeases).catch(() => ({
         isResponding: false,
         nodeLeases: [],
         clocksAhead: [],
@@ -101,7 +104,7 @@ export function observeStatus(
     );
     const storage = remember(CLOCKS_MILLIS, () => observeStorage(dataDir));
     const kept = remember(CLOCKS_MILLIS, () => observeKeptObjects(client));
-    const refusals = remember(CLOCKS_MILLIS, () => observeWaiting(client));
+    const refusals = remember(CLOCKS_MILLIS, () => observeWaiting(client, ownNodes.list()));
     const manifests = remember(CLOCKS_MILLIS, () => listRecords(client).catch(() => []));
     const paths = remember(PATHS_MILLIS, () => observePaths(dataDir));
     try {
@@ -110,19 +113,18 @@ export function observeStatus(
       while (goesOn) {
         const servers = await observeServers(dataDir);
         const { urls, ...times } = await clocks();
-        const listed = ownNodes.informer.lister.list();
+        const listed = ownNodes.list();
         goesOn = await show(planStatus({
           dataDir: resolve(dataDir),
           servers,
           nodes: listed,
           releases: releasesOf(servers, await systemLeases(), listed),
-          pods: ownPods.informer.lister.list(),
-          keptVolumes: keptVolumes(listed, volumes.informer.lister.list()),
-          volumesDirectories: volumesDirectories(listed, volumes.informer.lister.list()),
-          workloads: workloads.flatMap(({ informer, kind }) =>
-            informer.lister.list().map((object) => ({ ...object, kind }))
-          ),
-          apiServices: aggregated.informer.lister.list(),
+          pods: ownPods.list(),
+          runningPods: ownPods.omitted,
+          keptVolumes: keptVolumes(listed, volumes.list()),
+          volumesDirectories: volumesDirectories(listed, volumes.list()),
+          workloads: workloads.flatMap((digest) => digest.list()),
+          apiServices: aggregated.list(),
           ...times,
           ...await observeLimits(dataDir, urls),
           keptObjects: await kept(),
@@ -137,14 +139,17 @@ export function observeStatus(
         }));
       }
     } finally {
-      for (const { informer } of followed) informer.stop();
+      for (const digest of followed) digest.stop();
     }
   }).catch((error) => blameAuthority(dataDir, error));
 }
 
 /** Objects that Balsa refuses, or that no program serves. */
-async function observeWaiting(client: Client): Promise<readonly Problem[]> {
-  return [...await observeRefusals(client), ...await observeUnserved(client, Date.now())];
+async function observeWaiting(
+  client: Client,
+  listed: readonly KubeObject[],
+): Promise<readonly Problem[]> {
+  return [...await observeRefusals(client, listed), ...await observeUnserved(client, Date.now())];
 }
 
 /** With an expired CA, servers seem to be stopped or lost. Errors: always rejects. */
@@ -187,29 +192,18 @@ export function releasesOf(
     .filter((report) => report !== null);
 }
 
-function follow(client: Client, resource: Resource) {
-  const refused = Promise.withResolvers<never>();
-  const informer = new Informer<KubeObject>({
-    client,
-    resource,
-    clock: systemClock,
-    onFailure: (error) => refused.reject(new StartupError(error.message, adviceOn(error))),
-  });
-  informer.start();
-  // Later failures are part of the displayed status.
-  refused.promise.catch(() => {});
-  return { informer, ready: Promise.race([informer.whenSynced(), refused.promise]) };
+function follow(
+  client: Client,
+  resource: Resource,
+  reduce: DigestOptions["reduce"] = (object) => object,
+  namespace?: string,
+): Digest {
+  return new Digest({ client, clock: systemClock, resource, reduce, namespace });
 }
 
-function adviceOn(error: Error): string {
-  return namesClocks(error) ? "" : "start the server on this machine";
-}
-
-async function observeClocks(client: Client) {
-  const [nodeLeases, { items: slices }] = await Promise.all([
-    readNodeLeases(client, systemClock),
-    client.list<EndpointSlice>(endpointSlices, SERVER_SLICES),
-  ]);
+async function observeClocks(client: Client, followed: Digest) {
+  const { items: slices } = await client.list<EndpointSlice>(endpointSlices, SERVER_SLICES);
+  const nodeLeases = await readNodeLeases(followed, systemClock);
   const clocksAhead = (await Promise.all(
     serverUrls(slices).map(async (url) => {
       const aheadMillis = await compareClocks(url);
@@ -220,34 +214,28 @@ async function observeClocks(client: Client) {
 }
 
 /**
- * An old lease has two possible causes: a clock that is behind, or a node that could not renew it
- * for a while. Only with the first cause it is still old after a renewal.
- * @returns leases without the second cause
+ * An old lease has three possible causes: a clock that is behind, a node that could not renew it for
+ * a while, or a long duration, as in a large simulated fleet. Only with the first cause it is still
+ * old after a renewal.
+ * @returns leases without the other causes
  */
 export async function readNodeLeases(
-  client: Pick<Client, "list">,
+  followed: Pick<Digest, "list">,
   clock: Clock,
 ): Promise<readonly KubeObject[]> {
-  const read = async () =>
-    (await client.list<KubeObject>(leases, { namespace: "kube-node-lease" })).items;
-  const isOld = ({ spec }: KubeObject) =>
-    clock.nowMillis() - Date.parse(spec?.renewTime) > OLD_LEASE_MILLIS;
-  const first = await read();
-  const versions = new Map(
-    first.filter(isOld).map(({ metadata }) => [
-      metadata.name,
-      metadata.resourceVersion,
-    ]),
-  );
+  const startMillis = clock.nowMillis();
+  const ageOf = ({ spec }: KubeObject) => startMillis - Date.parse(spec?.renewTime);
+  const hasExpired = (lease: KubeObject) =>
+    ageOf(lease) > 1000 * (lease.spec.leaseDurationSeconds ?? 0);
+  const old = followed.list().filter((lease) => ageOf(lease) > OLD_LEASE_MILLIS);
+  const versions = new Map(old.map(({ metadata }) => [metadata.name, metadata.resourceVersion]));
   const isDue = ({ metadata }: KubeObject) =>
     versions.get(metadata.name) === metadata.resourceVersion;
-  const deadline = clock.nowMillis() + RENEWAL_MILLIS;
-  let latest = first;
-  while (latest.some(isDue) && clock.nowMillis() < deadline) {
+  const isAwaited = (lease: KubeObject) => isDue(lease) && hasExpired(lease);
+  while (followed.list().some(isAwaited) && clock.nowMillis() < startMillis + RENEWAL_MILLIS) {
     await sleep(clock, LEASE_POLL_MILLIS);
-    latest = await read();
   }
-  return latest.filter((lease) => !isDue(lease));
+  return followed.list().filter((lease) => !isDue(lease));
 }
 
 /**

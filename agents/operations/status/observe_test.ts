@@ -1,17 +1,22 @@
-/** Tests of old leases: because of a wrong clock, or of a node that could not renew its own. */
+/** Tests of what `status` reads and retains of Leases, pods and Events. */
 import assert from "node:assert/strict";
 import { MemoryApi } from "../../../tests/fakes/memory_api.ts";
-import { leases } from "../../api/resources.ts";
+import { leases, pods, services } from "../../api/resources.ts";
+import { serviceUnavailable } from "../../api/status.ts";
 import { formatMicroTime } from "../../api/time.ts";
 import { ManualClock } from "../../machine/manual_clock.ts";
 import { LEASE_PREFIX, REPORT } from "../upgrade/mailbox.ts";
+import { Digest } from "./digest.ts";
 import { readNodeLeases, releasesOf } from "./observe.ts";
+import { reduceLease, reducePod } from "./reduce_objects.ts";
+import { observeRefusals } from "./refusals.ts";
 
 Deno.test("a lease is used after a renewal that was observed", async () => {
   const clock = new ManualClock();
   const client = new MemoryApi(clock).client();
   const namespace = "kube-node-lease";
   const spec = (agoMillis: number) => ({
+    leaseDurationSeconds: 40,
     renewTime: formatMicroTime(clock.nowMillis() - agoMillis),
   });
   const put = async (name: string, agoMillis: number) => {
@@ -24,7 +29,9 @@ Deno.test("a lease is used after a renewal that was observed", async () => {
   await put("behind", 600_000);
   await put("silent", 600_000);
   let names: (string | undefined)[] | null = null;
-  const reading = readNodeLeases(client, clock).then((found) => {
+  const followed = new Digest({ client, clock, resource: leases, namespace, reduce: reduceLease });
+  await followed.ready;
+  const reading = readNodeLeases(followed, clock).then((found) => {
     names = found.map(({ metadata }) => metadata.name).sort();
   });
   for (let second = 0; second < 15; second++) {
@@ -33,6 +40,7 @@ Deno.test("a lease is used after a renewal that was observed", async () => {
     clock.advance(1_000);
   }
   await reading;
+  followed.stop();
   assert.deepEqual(names, ["behind", "good"]);
 });
 
@@ -47,4 +55,74 @@ Deno.test("releases are those of the members and of the nodes that report one", 
     releasesOf(servers, [...held, object("other", "4")], listed).map(({ release }) => release);
   assert.deepEqual(releases([{ name: "a" }, { name: "b" }]), ["1", "3"]);
   assert.deepEqual(releases([]), ["1", "2", "3"], "an external datastore has no members");
+});
+
+Deno.test("an old lease within its long duration is neither awaited nor used", async () => {
+  const clock = new ManualClock();
+  const lease = (name: string, agoMillis: number) => ({
+    metadata: { name, resourceVersion: "1" },
+    spec: { leaseDurationSeconds: 800, renewTime: formatMicroTime(clock.nowMillis() - agoMillis) },
+  });
+  const all = [lease("new", 1_000), lease("old", 190_000)];
+  assert.deepEqual(await readNodeLeases({ list: () => all }, clock), [all[0]]);
+});
+
+Deno.test("running pods are only counted, also after changes and a broken watch", async () => {
+  const clock = new ManualClock();
+  const api = new MemoryApi(clock);
+  const client = api.client();
+  const report = (name: string, status: object) =>
+    client.patch(
+      pods,
+      { namespace: "default", name, subresource: "status" },
+      { type: "application/merge-patch+json", body: { status } },
+    );
+  for (const name of ["a", "b", "c", "d"]) {
+    await client.create(pods, { metadata: { namespace: "default", name }, spec: {} });
+    if (name !== "d") await report(name, { phase: "Running" });
+  }
+  let stream: { close(): void } | undefined;
+  let isDown = false;
+  const watch: typeof client.watch = async (resource, options) => {
+    if (isDown) throw serviceUnavailable("the server is stopped");
+    return stream = await client.watch<never>(resource, options);
+  };
+  const followed = new Digest({ client: { watch }, clock, resource: pods, reduce: reducePod });
+  const seen = async () => {
+    await clock.advance(2_000);
+    return [followed.omitted, ...followed.list().map(({ metadata }) => metadata.name).sort()];
+  };
+  assert.deepEqual(await seen(), [3, "d"]);
+  await report("d", { phase: "Running" });
+  await report("a", {
+    containerStatuses: [{ state: { waiting: { reason: "CrashLoopBackOff" } } }],
+  });
+  assert.deepEqual(await seen(), [3, "a"]);
+  stream!.close();
+  await client.delete(pods, { namespace: "default", name: "b" }, { gracePeriodSeconds: 0 });
+  assert.deepEqual(await seen(), [2, "a"], "the watch resumes");
+  isDown = true;
+  stream!.close();
+  await client.delete(pods, { namespace: "default", name: "a" }, { gracePeriodSeconds: 0 });
+  assert.deepEqual(await seen(), [2, "a"], "the last known state remains");
+  isDown = false;
+  assert.deepEqual(await seen(), [2]);
+  followed.stop();
+});
+
+Deno.test("Events are read only in the namespace of a Service that lacks its load balancer", async () => {
+  const client = new MemoryApi(new ManualClock()).client();
+  const read: (string | undefined)[] = [];
+  const list: typeof client.list = (resource, options) => {
+    if (resource.plural === "events") read.push(options?.namespace);
+    return client.list(resource, options);
+  };
+  const create = (name: string, type: string) =>
+    client.create(services, { metadata: { namespace: "default", name }, spec: { type } });
+  await create("inner", "ClusterIP");
+  await observeRefusals({ list }, []);
+  assert.deepEqual(read, []);
+  await create("outer", "LoadBalancer");
+  await observeRefusals({ list }, []);
+  assert.deepEqual(read, ["default"]);
 });

@@ -296,3 +296,26 @@ Deno.test("a node that evicts pods, or soon will, is a problem", () => {
   assert.deepEqual(problemsAt("False", CLOSE_TO_EVICTION), [`node one: ${CLOSE_TO_EVICTION}`]);
   assert.deepEqual(problemsAt("True", ""), ["node one has DiskPressure, and evicts pods"]);
 });
+
+Deno.test("pods that are only counted, and replicas that wait alike, are all in the status", () => {
+  const ownerReferences = [
+    { apiVersion: "apps/v1", kind: "ReplicaSet", name: "web", uid: "u", controller: true },
+  ];
+  const pods = ["03", "01", "02"].map((day) => {
+    const lastTransitionTime = `2026-01-${day}T00:00:00Z`;
+    const conditions = [{
+      type: "PodScheduled",
+      status: "False",
+      message: "m",
+      lastTransitionTime,
+    }];
+    return pod(`web-${day}`, { phase: "Pending", conditions }, { ownerReferences });
+  });
+  const status = planStatus({ ...GOOD, pods, runningPods: 7 });
+  assert.deepEqual(status.pods, { Running: 7, Pending: 3 });
+  assert.deepEqual(status.problems, [{
+    what: "ReplicaSet default/web: 3 pods pending, m",
+    advice: "balsa explain pod web-01 --namespace default",
+    sinceMillis: Date.parse("2026-01-01T00:00:00Z"),
+  }]);
+});

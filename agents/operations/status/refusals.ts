@@ -5,7 +5,7 @@ import type { Problem } from "../../api/diagnose.ts";
 import { ingressPortsOf } from "../../api/ingress_ports.ts";
 import type { Condition, KubeObject } from "../../api/meta.ts";
 import type { Resource } from "../../api/resource.ts";
-import { events, ingressClasses, ingresses, nodes, services } from "../../api/resources.ts";
+import { events, ingressClasses, ingresses, services } from "../../api/resources.ts";
 import { invalidSourcesOf, TRUSTED_SOURCES_ANNOTATION } from "../../api/trusted_sources.ts";
 import type { Event, Ingress, IngressClass, Node, Service } from "../../api/types.ts";
 import type { Client } from "../../client/client.ts";
@@ -19,26 +19,35 @@ const REASONS: readonly (string | undefined)[] = [
 ];
 
 /** A kind that is not installed has no objects; a server that fails is a problem of its own. */
-export async function observeRefusals(client: Client): Promise<readonly Problem[]> {
+export async function observeRefusals(
+  client: Pick<Client, "list">,
+  allNodes: readonly KubeObject[],
+): Promise<readonly Problem[]> {
   const list = <T extends KubeObject>(
     resource: Resource,
-    fieldSelector?: string,
+    selection?: { readonly namespace?: string; readonly fieldSelector: string },
   ): Promise<readonly T[]> =>
-    client.list<T>(resource, { fieldSelector }).then(({ items }) => items, () => []);
+    client.list<T>(resource, selection).then(({ items }) => items, () => []);
   const ofRoutes = Object.values(ROUTE_PLURALS).map(async (plural) => {
     const resource = GATEWAY_RESOURCES[plural];
     return routeRefusals(resource.kind, await list(resource));
   });
   const { gatewayclasses, gateways } = GATEWAY_RESOURCES;
-  const failures = await list<Event>(events, "reason=SyncLoadBalancerFailed");
-  const [allNodes, allServices] = [await list<Node>(nodes), await list<Service>(services)];
+  const allServices = await list<Service>(services);
+  const waiting = allServices.filter(lacksBalancer);
+  const failures: Event[] = [];
+  // A large cluster has millions of Events.
+  for (const namespace of new Set(waiting.map(({ metadata }) => metadata.namespace))) {
+    const fieldSelector = "reason=SyncLoadBalancerFailed";
+    failures.push(...await list<Event>(events, { namespace, fieldSelector }));
+  }
   return [
-    ...takenIngressPorts(allNodes, allServices),
+    ...takenIngressPorts(allNodes as readonly Node[], allServices),
     ...allNodes.flatMap(sourceRefusals),
     ...ingressRefusals(await list(ingresses), await list(ingressClasses)),
     ...gatewayRefusals(await list(gateways), await list(gatewayclasses)),
     ...(await Promise.all(ofRoutes)).flat(),
-    ...balancerRefusals(allServices, failures),
+    ...balancerRefusals(waiting, failures),
   ];
 }
 
@@ -64,20 +73,23 @@ function routeRefusals(kind: string, all: readonly KubeObject[]): Problem[] {
   });
 }
 
+function lacksBalancer({ spec: { ports = [], type }, status }: Service): boolean {
+  const [given] = status?.loadBalancer?.ingress ?? [];
+  const isServed = given !== undefined &&
+    ports.every(({ port }) => given.ports?.some((one) => one.port === port) ?? true);
+  return type === "LoadBalancer" && !isServed;
+}
+
 /** The controller repeats its Event as long as it tries again. */
-function balancerRefusals(all: readonly Service[], failures: readonly Event[]): Problem[] {
+function balancerRefusals(waiting: readonly Service[], failures: readonly Event[]): Problem[] {
   const byTime = failures.toSorted((a, b) =>
     (a.lastTimestamp ?? "").localeCompare(b.lastTimestamp ?? "")
   );
   const messages = new Map(
     byTime.map(({ involvedObject, message }) => [involvedObject.uid, message]),
   );
-  return all.flatMap((service) => {
-    const { metadata, spec: { ports = [], type }, status } = service;
-    const [given] = status?.loadBalancer?.ingress ?? [];
-    const isServed = given !== undefined &&
-      ports.every(({ port }) => given.ports?.some((one) => one.port === port) ?? true);
-    const message = type === "LoadBalancer" && !isServed ? messages.get(metadata.uid) : undefined;
+  return waiting.flatMap((service) => {
+    const message = messages.get(service.metadata.uid);
     return message === undefined ? [] : [refusal("Service", service, message)];
   });
 }

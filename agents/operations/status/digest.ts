@@ -1,0 +1,132 @@
+/**
+ * Follows all objects of a resource with one watch, and retains only what `balsa status` needs of
+ * each. An informer would retain a million pods whole.
+ */
+import type { WatchStream } from "../../api/call.ts";
+import type { KubeObject, WatchEvent } from "../../api/meta.ts";
+import type { Resource } from "../../api/resource.ts";
+import { ApiError, serviceUnavailable, type Status } from "../../api/status.ts";
+import type { Client } from "../../client/client.ts";
+import { namesClocks } from "../../client/clock_difference.ts";
+import { objectKey } from "../../client/lister.ts";
+import type { Cancel, Clock } from "../../machine/clock.ts";
+import { StartupError } from "../../machine/startup_error.ts";
+
+const RETRY_MILLIS = 1_000;
+/** The watch is then resumed, which also replaces a connection that no longer works. */
+const WATCH_SECONDS = 600;
+const INITIAL_EVENTS_END = "k8s.io/initial-events-end";
+
+export interface DigestOptions {
+  readonly client: Pick<Client, "watch">;
+  readonly clock: Clock;
+  readonly resource: Resource;
+  readonly namespace?: string;
+  /** @returns what to retain of an object; null if it is only counted */
+  readonly reduce: (object: KubeObject) => KubeObject | null;
+}
+
+interface State {
+  readonly retained: Map<string, KubeObject>;
+  /** The number of all objects. */
+  count: number;
+  /** Where a watch can resume; null until the state is complete, and after it has expired. */
+  resourceVersion: string | null;
+}
+
+export class Digest {
+  readonly #options: DigestOptions;
+  readonly #ready = Promise.withResolvers<void>();
+  #state = emptyState();
+  #stream: WatchStream | undefined;
+  #cancelRetry: Cancel = () => {};
+  #isStopped = false;
+
+  /** Starts the watch. */
+  constructor(options: DigestOptions) {
+    this.#options = options;
+    this.#ready.promise.catch(() => {});
+    void this.#run();
+  }
+
+  /**
+   * Resolves with the first complete state. After a later failure, the last known state remains.
+   * Errors: rejects with StartupError if the first watch fails.
+   */
+  get ready(): Promise<void> {
+    return this.#ready.promise;
+  }
+
+  /** The results of `reduce`. */
+  list(): KubeObject[] {
+    return [...this.#state.retained.values()];
+  }
+
+  /** The number of the objects that are only counted. */
+  get omitted(): number {
+    return this.#state.count - this.#state.retained.size;
+  }
+
+  stop(): void {
+    this.#isStopped = true;
+    this.#cancelRetry();
+    this.#stream?.close();
+  }
+
+  async #run(): Promise<void> {
+    try {
+      await this.#watch();
+    } catch (error) {
+      // Only a new state is certain to be right, also after the store was restored.
+      this.#state.resourceVersion = null;
+      this.#ready.reject(refusalOf(error as Error));
+    }
+    if (this.#isStopped) return;
+    this.#cancelRetry = this.#options.clock.after(RETRY_MILLIS, () => void this.#run());
+  }
+
+  async #watch(): Promise<void> {
+    const { client, namespace, resource } = this.#options;
+    const { resourceVersion } = this.#state;
+    const state = resourceVersion === null ? emptyState() : this.#state;
+    this.#stream = await client.watch(resource, {
+      namespace,
+      allowWatchBookmarks: true,
+      timeoutSeconds: WATCH_SECONDS,
+      ...resourceVersion === null
+        ? { sendInitialEvents: true, resourceVersionMatch: "NotOlderThan" }
+        : { resourceVersion },
+    });
+    if (this.#isStopped) return this.#stream.close();
+    for await (const events of this.#stream) {
+      for (const event of events) this.#apply(event, state);
+      if (state.resourceVersion === null) continue;
+      this.#state = state;
+      this.#ready.resolve();
+    }
+    if (state.resourceVersion !== null) return;
+    throw serviceUnavailable(`the watch of ${resource.plural} ended before it had sent them all`);
+  }
+
+  #apply({ type, object }: WatchEvent, state: State): void {
+    if (type === "ERROR") throw new ApiError(object as unknown as Status);
+    const { annotations, resourceVersion = null } = object.metadata;
+    const isEnd = type === "BOOKMARK" && annotations?.[INITIAL_EVENTS_END] === "true";
+    if (isEnd || state.resourceVersion !== null) state.resourceVersion = resourceVersion;
+    if (type === "BOOKMARK") return;
+    if (type === "ADDED") state.count++;
+    if (type === "DELETED") state.count--;
+    const reduced = type === "DELETED" ? null : this.#options.reduce(object);
+    if (reduced === null) state.retained.delete(objectKey(object));
+    else state.retained.set(objectKey(object), reduced);
+  }
+}
+
+function refusalOf(error: Error): StartupError {
+  const advice = namesClocks(error) ? "" : "start the server on this machine";
+  return new StartupError(error.message, advice);
+}
+
+function emptyState(): State {
+  return { retained: new Map(), count: 0, resourceVersion: null };
+}

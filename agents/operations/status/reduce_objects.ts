@@ -1,0 +1,35 @@
+/** PURE. The parts of pods, nodes and Leases that `balsa status` reads. */
+import { stateOf } from "../../api/diagnose.ts";
+import type { KubeObject } from "../../api/meta.ts";
+import type { Pod } from "../../api/types.ts";
+import { statusesOf } from "../../kubelet/status/container_status.ts";
+
+/** All pods that have succeeded are equal here, so they share this object. */
+const SUCCEEDED: KubeObject = { metadata: {}, status: { phase: "Succeeded" } };
+
+/** @returns null for a pod that is Running, and has no waiting container */
+export function reducePod(pod: KubeObject): KubeObject | null {
+  const state = stateOf(pod);
+  const isWaiting = statusesOf(pod as Pod).some(({ state }) => state?.waiting !== undefined);
+  if (state === "Running" && !isWaiting) return null;
+  if (state === "Succeeded" && !isWaiting) return SUCCEEDED;
+  const { deletionTimestamp, labels, name, namespace, ownerReferences } = pod.metadata;
+  const metadata = { deletionTimestamp, labels, name, namespace, ownerReferences };
+  return { metadata, spec: pod.spec, status: pod.status };
+}
+
+export function reduceNode(node: KubeObject): KubeObject {
+  const { annotations, labels, name } = node.metadata;
+  const { addresses, allocatable, conditions, nodeInfo } = node.status ?? {};
+  const { containerRuntimeVersion } = nodeInfo ?? {};
+  return {
+    metadata: { annotations, labels, name },
+    spec: { taints: node.spec?.taints, unschedulable: node.spec?.unschedulable },
+    status: { addresses, allocatable, conditions, nodeInfo: { containerRuntimeVersion } },
+  };
+}
+
+export function reduceLease({ metadata: { name, resourceVersion }, spec }: KubeObject): KubeObject {
+  const { leaseDurationSeconds, renewTime } = spec ?? {};
+  return { metadata: { name, resourceVersion }, spec: { leaseDurationSeconds, renewTime } };
+}
