@@ -160,6 +160,8 @@ Deno.test("deployment: Recreate deletes the old pods before it creates new ones"
   assert.deepEqual(sizes(planSets(deployment(spec), [old])), { old: 0 });
   const ending = { ...old, spec: { ...old.spec, replicas: 0 } };
   assert.deepEqual(sizes(planSets(deployment(spec), [ending])), {});
+  const terminating = { ...ending, status: { replicas: 0, terminatingReplicas: 1 } };
+  assert.deepEqual(sizes(planSets(deployment(spec), [terminating])), {});
   const ended = { ...ending, status: { replicas: 0, observedGeneration: 1 } };
   assert.deepEqual(sizes(planSets(deployment(spec), [ended])), { created: 10 });
 });

@@ -148,9 +148,10 @@ function recreate(rollout: Rollout, view: View): boolean {
   return false;
 }
 
+/** The pods themselves are read only when the status counts none. */
 function hasOldPods(rollout: Rollout, view: View): boolean {
   return rollout.oldSets.some((set) =>
-    (set.status?.replicas ?? 0) > 0 ||
+    (set.status?.replicas ?? 0) + (set.status?.terminatingReplicas ?? 0) > 0 ||
     ownedBy<Pod>(set, pods, view).some((pod) => !isTerminal(pod))
   );
 }
