@@ -14,6 +14,7 @@ import { jobController } from "./batch/plan_job.ts";
 import type { ServedKinds } from "./kinds/served_kinds.ts";
 import { endpointSliceController } from "./network/plan_endpoint_slice.ts";
 import { endpointsController } from "./network/plan_endpoints.ts";
+import { PodCensus } from "./pod_census.ts";
 
 const { disruptionBudgets, endpointSlices, nodes, persistentVolumeClaims, pods, services } =
   resources;
@@ -223,3 +224,11 @@ for (const [resource, create, specOf] of OWNERS) {
     );
   });
 }
+
+Deno.test("pods in the same groups share their list of groups", () => {
+  const all = ["a", "b"].map((name) => ({ metadata: { name }, spec: { containers: [] } }));
+  const input = { view: new ObjectWorld([]).view, nowMillis: 0 };
+  const rules = { owner: { metadata: {} }, basis: [], classify: () => ({ groups: ["x", "y"] }) };
+  const [first, second] = PodCensus.take(input, rules, () => all).rows("x");
+  assert.equal(first.groups, second.groups);
+});
