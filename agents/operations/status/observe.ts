@@ -94,14 +94,7 @@ export function observeStatus(
         clocksAhead: [],
         urls: [],
       })));
-    const systemLeases = remember(
-      CLOCKS_MILLIS,
-      () =>
-        client.list<KubeObject>(leases, { namespace: NAMESPACE }).then(
-          ({ items }) => items,
-          () => [],
-        ),
-    );
+    const systemLeases = remember(CLOCKS_MILLIS, () => observeSystemLeases(client));
     const storage = remember(CLOCKS_MILLIS, () => observeStorage(dataDir));
     const kept = remember(CLOCKS_MILLIS, () => observeKeptObjects(client));
     const refusals = remember(CLOCKS_MILLIS, () => observeWaiting(client, ownNodes.list()));
@@ -142,6 +135,10 @@ export function observeStatus(
       for (const digest of followed) digest.stop();
     }
   }).catch((error) => blameAuthority(dataDir, error));
+}
+
+function observeSystemLeases(client: Client): Promise<readonly KubeObject[]> {
+  return client.list(leases, { namespace: NAMESPACE }).then(({ items }) => items, () => []);
 }
 
 /** Objects that Balsa refuses, or that no program serves. */
