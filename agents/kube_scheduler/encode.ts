@@ -223,7 +223,7 @@ export function encodePod(pod: Pod, template: PodTemplate): PodRow {
   const { metadata, status } = pod;
   const startMs = parseMillis(status?.startTime);
   const gpus = template.spec.gpu && gpusGivenTo(pod);
-  return {
+  const row = {
     uid: metadata.uid ?? "",
     name: metadata.name ?? "",
     template,
@@ -232,8 +232,8 @@ export function encodePod(pod: Pod, template: PodTemplate): PodRow {
     nominatedNode: status?.nominatedNodeName ?? "",
     startMs: Number.isNaN(startMs) ? 0 : startMs,
     group: groupOf(pod),
-    ...(gpus && { gpus }),
   };
+  return gpus ? { ...row, gpus } : row;
 }
 
 /** @returns whether a pod has terminated, so that it uses no resources of its node. */

@@ -139,10 +139,12 @@ export class TemplateTable {
   }
 
   /** Drops the other templates; they stay valid, but an equal spec gets a new one. */
-  retain(used: ReadonlySet<PodTemplate>): void {
-    const plain = new Set(Array.from(used, (template) => template.plain ?? template));
-    for (const [key, template] of this.#plain) if (!plain.has(template)) this.#plain.delete(key);
-    for (const [key, template] of this.#varied) if (!used.has(template)) this.#varied.delete(key);
+  retain(isUsed: (template: PodTemplate) => boolean): void {
+    for (const [key, template] of this.#varied) if (!isUsed(template)) this.#varied.delete(key);
+    const varied = new Set(Array.from(this.#varied.values(), ({ plain }) => plain));
+    for (const [key, template] of this.#plain) {
+      if (!isUsed(template) && !varied.has(template)) this.#plain.delete(key);
+    }
   }
 
   #variedWith({ waitingTerms }: VolumeNeeds): Map<string, PodTemplate> {

@@ -23,6 +23,7 @@ import { NodeColumns } from "./node_columns.ts";
 import { NodeImages } from "./node_images.ts";
 import { NodeLabels } from "./node_labels.ts";
 import type { LabelColumns } from "./selector.ts";
+import { TemplateCounts } from "./template_counts.ts";
 import { VolumeLedger } from "./volume_ledger.ts";
 
 /** One extended resource over all rows. */
@@ -93,6 +94,7 @@ export class NodeTable implements LabelColumns {
   readonly namespaceLabels = new Map<string, Readonly<Record<string, string>>>();
   readonly nodes: (NodeRow | undefined)[] = [];
   readonly index: PodIndex;
+  readonly templates = new TemplateCounts();
   /** Emptied when a node changes in more than its images and attached volumes. */
   readonly derived: NodeColumns = new NodeColumns(this, () => this.#lastingGeneration);
   readonly attachments = new AttachmentIndex(FIRST_CAPACITY);
@@ -541,6 +543,7 @@ export class NodeTable implements LabelColumns {
     // A trial only runs filters, and the table is as before when it ends.
     if (!this.#onTrial) {
       this.index.change(pod, row, sign);
+      this.templates.change(pod.template, sign);
       this.#updateLanes(row);
       if (sign > 0) this.#priorities.add(spec.priority);
       else this.#priorities.remove(spec.priority);

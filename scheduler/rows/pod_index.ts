@@ -185,7 +185,7 @@ export class PodIndex {
   change(pod: PodRow, row: number, sign: 1 | -1): void {
     // Queries and terms don't depend on the surroundings of a template.
     const template = pod.template.plain ?? pod.template;
-    if (!this.#isInUse) return hasOwnTerms(template.spec) ? this.#begin() : undefined;
+    if (!this.#isInUse) return hasOwnTerms(template.spec) ? this.begin() : undefined;
     const placed = this.#placed.get(template) ?? this.#addTemplate(template);
     const { places, counters, terms } = placed;
     places.add(2 * row + Number(pod.terminating), sign);
@@ -198,7 +198,9 @@ export class PodIndex {
     this.#trim();
   }
 
-  #begin(): void {
+  /** Follows all pods from now on. Otherwise the first counter or term reads them in one step. */
+  begin(): void {
+    if (this.#isInUse) return;
     this.#isInUse = true;
     for (let row = 0; row < this.#source.rows; row++) {
       for (const pod of this.#source.podsAt(row)) this.change(pod, row, 1);
@@ -206,7 +208,7 @@ export class PodIndex {
   }
 
   #addCounter(key: string, query: PodQuery): PodCounter {
-    if (!this.#isInUse) this.#begin();
+    this.begin();
     this.#trim();
     const counter = { key, query, pods: new RowCounts(), lastUse: 0, live: true };
     const selector = selectorOf(query);
