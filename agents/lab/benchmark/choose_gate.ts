@@ -135,9 +135,11 @@ function differencesOf(saved: SavedResults, setup: Setup): string[] {
     all.find((it) => it.name === name)!.inputs.map(({ sha256 }) => sha256).join();
   const { cores, cpu } = saved.machine;
   return [
-    saved.method !== METHOD &&
+    saved.method === 1 &&
     "an earlier version measured it: requests and CPU times ended at the last binding, and " +
       "traces had no estimates, tenants or restarts",
+    saved.method < METHOD && setup.time === "real" && setup.cluster === "own" &&
+    "an earlier version measured it, which did not warm up its control plane",
     saved.qps !== setup.qps && `it had --qps ${saved.qps}`,
     saved.cluster !== setup.cluster && "it ran on another API server",
     setup.time === "real" && !equalJson(saved.machine, setup.machine) &&

@@ -12,7 +12,7 @@ import { findPolicySource, loadPolicy } from "../simulation/policies/load_policy
 import { POLICIES } from "../simulation/policies/policies.ts";
 import { named, readManifestFiles } from "../sources/files.ts";
 import { patched } from "./profiles/addressing.ts";
-import { BUILT_IN_PROFILES, policyProfile } from "./profiles/built_in.ts";
+import { BALSA, BUILT_IN_PROFILES, policyProfile } from "./profiles/built_in.ts";
 import { parseProfile, type Profile, type ProfileDraft } from "./profiles/profile.ts";
 import type { RunPlan, SchedulerSetup } from "./run_plan.ts";
 import { filesBelow } from "../sources/files_below.ts";
@@ -74,6 +74,17 @@ export async function chooseSchedulers(flags: SchedulerFlags): Promise<Scheduler
   rejectUnused("--program", flags.programs, setups.flatMap((it) => Object.keys(it.commands)));
   rejectUnused("--install", flags.install, setups.map(({ profile }) => profile.name));
   return setups;
+}
+
+/** @returns the scheduler of this Balsa, whichever schedulers and programs the flags name */
+export function ownScheduler({ balsa, qps }: SchedulerFlags): SchedulerSetup {
+  return {
+    label: BALSA.name,
+    profile: parseProfile(BALSA),
+    commands: { balsa },
+    manifests: [],
+    qps,
+  };
 }
 
 /** Errors: throws StartupError. */

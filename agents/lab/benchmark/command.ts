@@ -10,7 +10,12 @@ import { formatColumns } from "../../../store/base/columns.ts";
 import { describeFile, describeProgram } from "../report/provenance.ts";
 import { writeFile } from "../report/write_results.ts";
 import { chooseGate, type GateFlags } from "./choose_gate.ts";
-import { builtInProfile, chooseSchedulers, type SchedulerFlags } from "./choose_schedulers.ts";
+import {
+  builtInProfile,
+  chooseSchedulers,
+  ownScheduler,
+  type SchedulerFlags,
+} from "./choose_schedulers.ts";
 import { casesOf, chooseWorkloads, type WorkloadFlags } from "./choose_workloads.ts";
 import type { RunOutcome } from "./measurements.ts";
 import { BUILT_IN_PROFILES } from "./profiles/built_in.ts";
@@ -19,8 +24,9 @@ import { evaluateGate, type Finding } from "./report/gate.ts";
 import { describeRun } from "./report/metrics.ts";
 import { packFilesOf, reportOf } from "./report/report.ts";
 import { METHOD, type Results, type Run } from "./report/results.ts";
-import type { ClusterChoice, RunPlan, SchedulerSetup } from "./run_plan.ts";
+import { type ClusterChoice, needsWarmUp, type RunPlan, type SchedulerSetup } from "./run_plan.ts";
 import { keepEarlierReport, logNameOf } from "./saved_results.ts";
+import { largeYoungGeneration } from "./v8_flags.ts";
 import { ThreadClient } from "../../../store/base/threads/requests.ts";
 import { filesBelow } from "../sources/files_below.ts";
 
@@ -69,8 +75,9 @@ export async function benchmark(options: BenchmarkOptions): Promise<0 | 1> {
   const gate = await chooseGate(options, setup, (text) => console.error(`warning: ${text}`));
   const earlier = await keepEarlierReport(out);
   if (earlier !== null) console.error(`note: the earlier report of ${out} is now in ${earlier}`);
+  const shared = { cluster, time, timeoutMillis, warmUpScheduler: ownScheduler(options) };
   const plans = workloads.map(({ selected: workload }) =>
-    schedulers.map((scheduler) => ({ cluster, time, timeoutMillis, workload, scheduler }))
+    schedulers.map((scheduler) => ({ ...shared, workload, scheduler }))
   );
   const { runs, isStopped } = await runAll(plans, options);
   const command = ["balsa", ...options.args.map(shellWord)].join(" ");
@@ -162,9 +169,10 @@ function stopSignals(): Deno.Signal[] {
 }
 
 async function runInThread(plan: RunPlan, signal: AbortSignal): Promise<RunOutcome> {
-  using thread = new ThreadClient<RunPlan | "stop", RunOutcome>(() =>
-    new Worker(new URL("./worker.ts", import.meta.url), { type: "module" })
-  );
+  using thread = new ThreadClient<RunPlan | "stop", RunOutcome>(() => {
+    using _flags = needsWarmUp(plan) ? largeYoungGeneration() : null;
+    return new Worker(new URL("./worker.ts", import.meta.url), { type: "module" });
+  });
   const outcome = thread.request(plan)
     .catch(({ message }): RunOutcome => ({ kind: "failed", reason: message }));
   const stop = () => void thread.request("stop").catch(() => {});

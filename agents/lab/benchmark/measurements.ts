@@ -88,7 +88,7 @@ export interface Ceiling {
 
 export interface Measurements {
   readonly nodes: number;
-  /** From the start of the run's thread until the API server responded and the nodes existed. */
+  /** From the start of the run's thread until the nodes existed, without the warm-up. */
   readonly readyMillis: number;
   /** Real length of the measured phase, up to the scheduler's last write. */
   readonly wallMicros: number;

@@ -21,9 +21,14 @@ import { runsPods } from "../workloads/scheduler_perf/workload.ts";
 
 /**
  * @param stopped ends the run with its error
+ * @param retain receives the objects that the run consists of
  * Errors: rejects with StartupError, ApiError, NotServed, Stalled, after stopping everything.
  */
-export async function runOnce(plan: RunPlan, stopped: Promise<Error>): Promise<Measurements> {
+export async function runOnce(
+  plan: RunPlan,
+  stopped: Promise<Error>,
+  retain?: (parts: object) => void,
+): Promise<Measurements> {
   await using stack = new AsyncDisposableStack();
   const directory = await Deno.makeTempDir({ prefix: "balsa-benchmark-" });
   stack.defer(() => Deno.remove(directory, { recursive: true }));
@@ -83,6 +88,7 @@ export async function runOnce(plan: RunPlan, stopped: Promise<Error>): Promise<M
     },
     observe: (phase, perform) => meters.observe(phase, perform),
   }, plan.workload);
+  retain?.({ cluster, executor, informers, meters, scheduler });
   await Promise.race([executor.run(), failed.promise]);
   await scheduler[Symbol.asyncDispose]();
   const measured = await meters.read(client);

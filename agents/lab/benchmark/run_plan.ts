@@ -1,7 +1,7 @@
 /** The input of one run: one scheduler on one workload, in a cluster of its own. Plain data. */
 import type { KubeObject } from "../../api/meta.ts";
 import type { Profile } from "./profiles/profile.ts";
-import type { Selected } from "../workloads/scheduler_perf/workload.ts";
+import { resolveCount, type Selected } from "../workloads/scheduler_perf/workload.ts";
 
 /** A scheduler, with the programs and files of this machine that its profile names. */
 export interface SchedulerSetup {
@@ -31,6 +31,8 @@ export type ClusterChoice = { readonly kind: "own" } | GivenCluster;
 
 export interface RunPlan {
   readonly scheduler: SchedulerSetup;
+  /** Balsa's, for the warm-up of the control plane. */
+  readonly warmUpScheduler: SchedulerSetup;
   readonly workload: Selected;
   readonly cluster: ClusterChoice;
   /** Selects the `Pace`. */
@@ -39,4 +41,28 @@ export interface RunPlan {
   readonly timeoutMillis: number;
   /** Existing directory for the programs' logs, which outlive the run. */
   readonly logDirectory: string;
+}
+
+/** A smaller workload is too short for a measurement of speed, and is used for its decisions. */
+const MIN_PODS = 1000;
+
+/** True if the speed of the control plane is part of the run's results. */
+export function needsWarmUp({ cluster, time, workload }: RunPlan): boolean {
+  return cluster.kind === "own" && time === "real" && podsIn(workload) >= MIN_PODS;
+}
+
+function podsIn({ testCase, workload: { params } }: Selected): number {
+  let pods = 0;
+  for (const operation of testCase.operations) {
+    if (operation.opcode === "replay") pods += operation.trace.pods.length;
+    if (operation.opcode === "createPods") pods += resolveCount(operation.count, params);
+    if (operation.opcode === "createPodSets") {
+      const sets = resolveCount(operation.count, params);
+      pods += sets * resolveCount(operation.createPods.count, params);
+    }
+    if (operation.opcode === "createJobs") {
+      pods += resolveCount(operation.count, params) * resolveCount(operation.podsPerJob, params);
+    }
+  }
+  return pods;
 }

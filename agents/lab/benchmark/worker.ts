@@ -1,9 +1,10 @@
 /** The thread of one run, so that no run profits from the heap or the compiled code of another. */
 import { ApiError } from "../../api/status.ts";
 import { StartupError } from "../../machine/startup_error.ts";
-import type { RunOutcome } from "./measurements.ts";
+import type { Measurements, RunOutcome } from "./measurements.ts";
 import { runOnce } from "./run.ts";
-import type { RunPlan } from "./run_plan.ts";
+import { needsWarmUp, type RunPlan } from "./run_plan.ts";
+import { warmUp } from "./warm_up.ts";
 import { NotServed } from "./workloads/object_writer.ts";
 import { Stalled } from "./workloads/progress.ts";
 import { serveRequests } from "../../../store/base/threads/requests.ts";
@@ -22,11 +23,19 @@ addEventListener("error", (event) => {
 
 serveRequests<RunPlan | "stop", RunOutcome | void>((request) => {
   if (request === "stop") return stopped.resolve(new StartupError("the run was stopped"));
-  return runOnce(request, stopped.promise).then(
+  return measure(request).then(
     (measurements): RunOutcome => ({ kind: "measured", measurements }),
     (error): RunOutcome => ({ kind: "failed", reason: reasonOf(error) }),
   );
 });
+
+async function measure(plan: RunPlan): Promise<Measurements> {
+  const startMillis = performance.now();
+  if (needsWarmUp(plan)) await warmUp(plan, stopped.promise);
+  const warmUpMillis = Math.round(performance.now() - startMillis);
+  const measured = await runOnce(plan, stopped.promise);
+  return { ...measured, readyMillis: measured.readyMillis - warmUpMillis };
+}
 
 function reasonOf(error: Error): string {
   if (error instanceof SuppressedError) return reasonOf(error.suppressed);

@@ -96,8 +96,8 @@ function describeSetup({ cluster, machine, qps, time }: Results): string {
   const limit = cluster === "own" && time === "real"
     ? `The server allowed each program ${qps} requests per second, and as many Events.`
     : `The server had no rate limit; profiles that set one had ${qps} requests per second.`;
-  return `${place} ${limit} Warm-up: one pod, then the workload's unmeasured pods. The order of ` +
-    `the schedulers rotates from round to round. Machine: ${machine.cores} cores, ${machine.cpu}.`;
+  return `${place} ${limit} The scheduler's warm-up: one pod, then the workload's ` +
+    `unmeasured pods. The order of the schedulers rotates from round to round. Machine: ${machine.cores} cores, ${machine.cpu}.`;
 }
 
 function schedulerTable({ program, schedulers }: Results): Markup {

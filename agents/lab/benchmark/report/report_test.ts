@@ -130,6 +130,23 @@ Deno.test("an invalid or incomplete schedule gets no verdict, and is marked in f
   }
 });
 
+Deno.test("a scheduler that drops Events has a mark and a warning", () => {
+  const withEvents = (count: number, failures = 0): Measurements => {
+    const run = measured(2);
+    const events = { kind: "create events", count, conflicts: 0, failures, serverMicros: 0 };
+    return { ...run, requests: { ...run.requests, kinds: [...run.requests.kinds, events] } };
+  };
+  const { summary, warnings } = reportOf(resultsOf({
+    all: [withEvents(100)],
+    none: [measured(2)],
+    some: [withEvents(80)],
+    refused: [withEvents(100, 1)],
+  }));
+  assert.match(summary, /all +none +some \(drops Events\) +refused \(drops Events\)/);
+  assert.match(warnings.join(), /some: the scheduler created only 80 Events for 100 bound pods/);
+  assert.doesNotMatch(warnings.join(), /all:|none:/);
+});
+
 Deno.test("a large difference that is not significant has a number of runs", () => {
   const { summary } = reportOf(resultsOf({ a: runsOf(1, 1.2, 1.1), b: runsOf(2, 3.6, 2.4) }));
   assert.match(summary, /latency mean.* n\.s\.\n.*--repeat \d would decide 3 of/s);
@@ -147,11 +164,14 @@ function verdictsOf(a: readonly number[][], b: readonly number[][]): (string | u
 
 Deno.test("three runs decide between 87 and 3,104 microseconds, in a family of ten metrics", () => {
   const others = Array(9).fill([100, 110, 90]);
-  const verdicts = verdictsOf([...others, [80, 87, 94]], [...others.map((it) => it.toReversed()), [
-    2500,
-    3104,
-    3708,
-  ]]);
+  const verdicts = verdictsOf(
+    [...others, [80, 87, 94]],
+    [...others.map((it) => it.toReversed()), [
+      2500,
+      3104,
+      3708,
+    ]],
+  );
   assert.equal(verdicts.at(-1), "worse");
 });
 

@@ -13,7 +13,7 @@ export interface Run {
 }
 
 /** Changes when the same runs give other metrics than before, so that baselines can be checked. */
-export const METHOD = 2;
+export const METHOD = 3;
 
 export interface Results {
   readonly method: number;
@@ -82,10 +82,23 @@ export function faultOf({ failure, runs }: Series): Fault | null {
   return cancelled > 0 ? { mark: "incomplete", reason, isOfWorkload: true } : null;
 }
 
+/**
+ * A scheduler that creates Events has at least one for each binding.
+ * @returns 0 also if it creates none at all, or if its requests are unknown
+ */
+export function missingEventsOf({ pods, requests }: Measurements): number {
+  const created = requests?.kinds.find(({ kind }) => kind === "create events");
+  if (created === undefined) return 0;
+  const { count, conflicts, failures } = created;
+  return Math.max(0, pods.length - (count - conflicts - failures));
+}
+
 /** The name in tables and figures. */
 export function titleOf(series: Series): string {
   const fault = faultOf(series);
-  return fault === null ? series.label : `${series.label} (${fault.mark})`;
+  if (fault !== null) return `${series.label} (${fault.mark})`;
+  const dropsEvents = series.runs.some((run) => missingEventsOf(run) > 0);
+  return dropsEvents ? `${series.label} (drops Events)` : series.label;
 }
 
 export function fileNameOf(workload: string): string {

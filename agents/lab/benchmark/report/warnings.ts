@@ -1,7 +1,7 @@
 /** PURE. Finds the reasons why a run might not show the speed or the quality of its scheduler. */
 import type { Measurements } from "../measurements.ts";
 import { controlPlaneShareOf, latencyOf, sumOf, throughputOf } from "./metrics.ts";
-import type { Results } from "./results.ts";
+import { missingEventsOf, type Results } from "./results.ts";
 
 export interface Warning {
   /** Equal for the same warning of different runs. */
@@ -35,8 +35,17 @@ export function warningsOf(run: Measurements, settings: Pick<Results, "qps" | "t
     ...failures
       ? [{ kind: "failures", text: `${failures} requests failed: ${failed!.join(", ")}` }]
       : [],
+    ...eventWarningsOf(run),
     ...settings.time === "real" ? bottlenecksOf(run, settings.qps) : [],
   ];
+}
+
+function eventWarningsOf(run: Measurements): Warning[] {
+  const missing = missingEventsOf(run);
+  if (missing === 0) return [];
+  const text = `the scheduler created only ${run.pods.length - missing} Events for ` +
+    `${run.pods.length} bound pods; its requests and CPU times lack the work for the others`;
+  return [{ kind: "events", text }];
 }
 
 function ceilingWarningsOf(run: Measurements): Warning[] {
