@@ -58,6 +58,9 @@ async function withScheduler(
 
 Deno.test("a Service or ReplicaSet has only its own pending pods encoded again", async () => {
   await withScheduler({}, async ({ cluster, clock, runner: { scheduler } }) => {
+    // The first selector for a key would add that label to all pods.
+    const first = { namespace: "default", name: "first" };
+    cluster.put("services", { metadata: first, spec: { selector: { app: "none" } } });
     const owner = { apiVersion: "apps/v1", kind: "ReplicaSet", name: "set", controller: true };
     for (const app of ["a", "b", "c"]) {
       const { metadata, ...rest } = pod(app, "1");
@@ -76,8 +79,7 @@ Deno.test("a Service or ReplicaSet has only its own pending pods encoded again",
       await clock.advance(10);
       return encoded.splice(0).sort();
     };
-    // The first selector for the label also adds it to the other pods.
-    assert.deepEqual(await put("services", "web", { app: "a" }), ["a:1", "b:0", "c:0"]);
+    assert.deepEqual(await put("services", "web", { app: "a" }), ["a:1"]);
     assert.deepEqual(await put("services", "web", { app: "b" }), ["a:0", "b:1"]);
     assert.deepEqual(await put("replicasets", "set", { matchLabels: { app: "c" } }), ["c:1"]);
   });

@@ -5,6 +5,7 @@
  */
 
 import { AttachmentIndex } from "./attachment_index.ts";
+import { ByUid } from "./by_uid.ts";
 import { GpuTable } from "../gpus/gpu_table.ts";
 import { gpuDemandIn, gpuOfferIn } from "../gpus/whole_gpus.ts";
 import { ABSENT, Interner } from "./intern.ts";
@@ -108,7 +109,7 @@ export class NodeTable implements LabelColumns {
   #lastNamed = 0;
   readonly #freeRows: number[] = [];
   /** By uid; null = all pods came from `addNew`, and none has been looked up. */
-  #byUid: Map<string, Placed> | null = null;
+  #byUid: ByUid<Placed> | null = null;
   #unindexedCount = 0;
   readonly #podsAt: PodRow[][] = [];
   readonly #waiting = new Map<string, Set<string>>();
@@ -392,12 +393,12 @@ export class NodeTable implements LabelColumns {
 
   // ---- inside
 
-  get #pods(): Map<string, Placed> {
+  get #pods(): ByUid<Placed> {
     return this.#byUid ??= this.#indexPods();
   }
 
-  #indexPods(): Map<string, Placed> {
-    const byUid = new Map<string, Placed>();
+  #indexPods(): ByUid<Placed> {
+    const byUid = new ByUid<Placed>();
     for (const [row, pods] of this.#podsAt.entries()) {
       for (const pod of pods) byUid.set(pod.uid, { pod, nodeName: this.#names[row], row });
     }
