@@ -1,4 +1,5 @@
 /** Compares a scheduler at rest with a new one, which has read the same objects and planned once. */
+import type { KubeObject } from "../../agents/api/meta.ts";
 import { pods } from "../../agents/api/resources.ts";
 import type { PodRow, Scheduler } from "../../scheduler/mod.ts";
 import { type Cluster, nameOf } from "./cluster.ts";
@@ -43,11 +44,10 @@ function stateOf({ table, queue, placer: { groups } }: Scheduler): State {
     }
   };
   const addPod = ({ name, template: { spec }, nominatedNode: _, ...own }: PodRow, node: string) => {
-    const { labels, requests, priority, volumes, devices } = spec;
+    const { requests, priority, volumes, devices } = spec;
     add(name, {
       ...own,
       node,
-      labels,
       requests,
       priority,
       volumes: withoutClaimed(volumes, table.volumes.claimed),
@@ -65,6 +65,18 @@ function stateOf({ table, queue, placer: { groups } }: Scheduler): State {
   return state;
 }
 
+/** A scheduler can have more labels than a new one, since keys stay selected, but no outdated ones. */
+function compareLabels(old: Scheduler, fresh: Scheduler, pod: KubeObject): string[] {
+  const { uid = "", labels = {} } = pod.metadata;
+  const [known, needed] = [old, fresh].map(({ queue, table }) =>
+    (table.pod(uid)?.pod ?? queue.find(uid)?.entry.pod)?.template.spec.labels
+  );
+  if (known === undefined || needed === undefined) return [];
+  return Object.keys({ ...known, ...needed })
+    .filter((key) => known[key] !== labels[key])
+    .map((key) => `the label ${key} of ${nameOf(pod)} is ${known[key]} instead of ${labels[key]}`);
+}
+
 /** @returns the differences */
 export function compareSchedulers(old: Scheduler, fresh: Scheduler, cluster: Cluster): string[] {
   const problems: string[] = [];
@@ -78,6 +90,7 @@ export function compareSchedulers(old: Scheduler, fresh: Scheduler, cluster: Clu
     if (old.table.pod(uid)) problems.push(`the binding of ${name} does not end`);
     else if (fresh.table.pod(uid)) problems.push(`${name} waits, but a new scheduler binds it`);
   }
+  for (const pod of cluster.list(pods)) problems.push(...compareLabels(old, fresh, pod));
   if (problems.length > 0) return problems;
   const [known, read] = [stateOf(old), stateOf(fresh)];
   known.set("nominations", textOf(nominations));
