@@ -74,7 +74,7 @@ Deno.test("node lifecycle: without heartbeats for the grace period all condition
       nowMillis: START + seconds * 1000,
     });
   const again = (afterMillis: number) => [{ kind: "requeue", afterMillis }];
-  assert.deepEqual(plan("a", 0), again(50_001));
+  assert.deepEqual(plan("a", 0), again(50_000));
   assert.deepEqual(plan("a", 46), again(4_001), "no later than the grace ends");
   assert.deepEqual(plan("a", 50), again(1));
   assert.deepEqual(kinds(plan("b", 51)), ["requeue"], "a renewal starts the grace anew");
@@ -104,7 +104,7 @@ Deno.test("node lifecycle: a lease that is longer than the grace period extends 
   const lease = { metadata: { name: "n1", namespace: "kube-node-lease" }, spec };
   const view = memoryView(row, [[nodes, [node("True")]], [leases, [lease]]]);
   const plan = (seconds: number) => row.plan("n1", { view, nowMillis: START + seconds * 1000 });
-  assert.deepEqual(plan(0), [{ kind: "requeue", afterMillis: 400_001 }]);
+  assert.deepEqual(plan(0), [{ kind: "requeue", afterMillis: 400_000 }]);
   assert.deepEqual(kinds(plan(400)), ["requeue"]);
   assert.deepEqual(kinds(withLease("a", plan(401))), ["update nodes", "event", "requeue"]);
 });

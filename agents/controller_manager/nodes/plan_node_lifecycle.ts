@@ -195,12 +195,22 @@ function planNode(key: string, input: PlanInput, monitor: Monitor): Action[] {
   // Without a rate of evictions, the node's turn depends on the next check of its zone.
   const isDecided = eviction.taint !== null || eviction.afterMillis < Infinity;
   const lostMillis = isDecided ? monitor.lostPollMillis : POLL_MILLIS;
-  const pollMillis = isWell ? silentInMillis + 1 : lostMillis;
+  const pollMillis = isWell ? untilCheckMillis(silentInMillis, input.nowMillis) : lostMillis;
   return [
     ...planTaints(node, input.nowMillis, eviction.taint),
     ...planPods(node, input),
     { kind: "requeue", afterMillis: Math.min(pollMillis, eviction.afterMillis) },
   ];
+}
+
+/**
+ * Healthy nodes are planned together, at the last full period before their grace ends. Only a node
+ * without a heartbeat until then is planned at the exact end.
+ */
+function untilCheckMillis(silentInMillis: number, nowMillis: number): number {
+  const endInMillis = silentInMillis + 1;
+  const periodInMillis = endInMillis - (nowMillis + endInMillis) % POLL_MILLIS;
+  return periodInMillis >= POLL_MILLIS ? periodInMillis : endInMillis;
 }
 
 function markLost(node: Node, conditions: StatusCondition[]): Action[] {
