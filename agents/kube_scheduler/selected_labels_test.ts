@@ -191,6 +191,19 @@ Deno.test("pods share a template until a selector in their namespace names their
   await runner.stop();
 });
 
+Deno.test("matchLabelKeys counts for a pod that follows an equal one without that label", async () => {
+  const world = new World();
+  const runner = await world.start({});
+  const spreading = { maxSkew: 1, topologyKey: "zone", whenUnsatisfiable: "DoNotSchedule" };
+  const constraint = { ...spreading, labelSelector: {}, matchLabelKeys: ["hash"] };
+  world.addPod("first", {}, { topologySpreadConstraints: [constraint] });
+  world.addPod("second", { hash: "1" }, { topologySpreadConstraints: [constraint] });
+  await world.clock.advance(10);
+  const [{ selector }] = runner.scheduler.table.pod("second")!.pod.template.spec.spread;
+  assert.deepEqual(selector, [{ key: "hash", operator: "In", values: ["1"] }]);
+  await runner.stop();
+});
+
 Deno.test("a policy reads labels that nothing selects", async () => {
   const world = new World();
   const plugin = createCustomPolicy({

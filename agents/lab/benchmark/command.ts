@@ -24,9 +24,8 @@ import { evaluateGate, type Finding } from "./report/gate.ts";
 import { describeRun } from "./report/metrics.ts";
 import { packFilesOf, reportOf } from "./report/report.ts";
 import { METHOD, type Results, type Run } from "./report/results.ts";
-import { type ClusterChoice, needsWarmUp, type RunPlan, type SchedulerSetup } from "./run_plan.ts";
+import type { ClusterChoice, RunPlan, SchedulerSetup } from "./run_plan.ts";
 import { keepEarlierReport, logNameOf } from "./saved_results.ts";
-import { largeYoungGeneration } from "./v8_flags.ts";
 import { ThreadClient } from "../../../store/base/threads/requests.ts";
 import { filesBelow } from "../sources/files_below.ts";
 
@@ -169,10 +168,9 @@ function stopSignals(): Deno.Signal[] {
 }
 
 async function runInThread(plan: RunPlan, signal: AbortSignal): Promise<RunOutcome> {
-  using thread = new ThreadClient<RunPlan | "stop", RunOutcome>(() => {
-    using _flags = needsWarmUp(plan) ? largeYoungGeneration() : null;
-    return new Worker(new URL("./worker.ts", import.meta.url), { type: "module" });
-  });
+  using thread = new ThreadClient<RunPlan | "stop", RunOutcome>(() =>
+    new Worker(new URL("./worker.ts", import.meta.url), { type: "module" })
+  );
   const outcome = thread.request(plan)
     .catch(({ message }): RunOutcome => ({ kind: "failed", reason: message }));
   const stop = () => void thread.request("stop").catch(() => {});

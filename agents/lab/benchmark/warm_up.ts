@@ -9,7 +9,6 @@ import { podDefault } from "../workloads/scheduler_perf/pods.ts";
 import type { Selected } from "../workloads/scheduler_perf/workload.ts";
 import { runOnce } from "./run.ts";
 import type { RunPlan } from "./run_plan.ts";
-import { earlyOptimisation } from "./v8_flags.ts";
 
 const NODES = 500;
 const PODS = 3000;
@@ -37,7 +36,6 @@ const WORKLOAD: Selected = {
 
 /** Errors: as `runOnce`. */
 export async function warmUp(plan: RunPlan, stopped: Promise<Error>): Promise<void> {
-  using _flags = earlyOptimisation();
   const logDirectory = await Deno.makeTempDir({ prefix: "balsa-benchmark-" });
   const scheduler = { ...plan.warmUpScheduler, qps: QPS };
   const timeoutMillis = Math.max(plan.timeoutMillis, MIN_TIMEOUT_MILLIS);
