@@ -100,9 +100,10 @@ Deno.test("terms, ports and spread constraints get their documented defaults", (
   const everywhere = { ...term, namespaceSelector: {} };
   const spec = encodeSpec(pod({
     containers: [
-      container({}, {
-        ports: [{ hostPort: 80, containerPort: 80 }, { hostPort: 0, containerPort: 81 }],
-      }),
+      container(
+        {},
+        { ports: [{ hostPort: 80, containerPort: 80 }, { hostPort: 0, containerPort: 81 }] },
+      ),
     ],
     affinity: {
       podAntiAffinity: { requiredDuringSchedulingIgnoredDuringExecution: [term, everywhere] },

@@ -23,15 +23,18 @@ async function repeating() {
   const informer = new Informer<Pod>({ client, clock, resource: pods });
   informer.start();
   await informer.whenSynced();
-  const reporter = new PodReporter({ client, clock }, {
-    pods: informer.lister,
-    groups: new ObjectStore(),
-  });
+  const reporter = new PodReporter(
+    { client, clock },
+    { pods: informer.lister, groups: new ObjectStore() },
+  );
   const row = { ...metadata, nominatedNode: "", template: { spec: metadata } } as unknown as PodRow;
   const fail = (message: string, nominatedNode: string | null = null) =>
-    reporter.explain(row, "s", { reason: "Unschedulable", message, nominatedNode }, {
-      repeatMillis: 1_000,
-    });
+    reporter.explain(
+      row,
+      "s",
+      { reason: "Unschedulable", message, nominatedNode },
+      { repeatMillis: 1_000 },
+    );
   await fail("a");
   await settle();
   api.log.length = 0;
@@ -94,9 +97,12 @@ Deno.test("a backlog is reported in parts, with each pod's newest result", async
   const last = await Promise.all([create("placed"), create("changed"), create("other", "empty")]);
   await settle();
   const fail = (pod: PodRow, message: string) =>
-    reporter.explain(pod, "s", { reason: "Unschedulable", message, nominatedNode: null }, {
-      canWait: true,
-    });
+    reporter.explain(
+      pod,
+      "s",
+      { reason: "Unschedulable", message, nominatedNode: null },
+      { canWait: true },
+    );
   const reports = [...first, ...last].map((pod) => fail(pod, "old"));
   assert.deepEqual(last.map(({ uid }) => reporter.pending([uid]).length), [0, 0, 1]);
   reporter.endRepeats(last[0].uid);

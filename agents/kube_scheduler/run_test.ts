@@ -5,7 +5,6 @@
 import assert from "node:assert/strict";
 import type { KubeObject } from "../api/meta.ts";
 import type { Client } from "../client/client.ts";
-import type { Pod } from "../api/types.ts";
 import { runKubeScheduler } from "./run.ts";
 import type { KubeSchedulerOptions, RunningKubeScheduler } from "./run.ts";
 import { FakeCluster } from "../../tests/fakes/scheduler_cluster.ts";

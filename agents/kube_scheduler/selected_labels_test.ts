@@ -209,7 +209,7 @@ Deno.test("a policy reads labels that nothing selects", async () => {
   const plugin = createCustomPolicy({
     filter: (pod, node) => pod.labels.node === node.name,
     score: () => 0,
-  });
+  }, assert.ifError);
   const policy = fixedPolicy("by label", null, assert.fail);
   policy.configure = (config) => withPolicy(config, plugin);
   const runner = await world.start({ policy });

@@ -133,9 +133,10 @@ const spreadArgs = z.strictObject({
   "defaultConstraints need defaultingType List",
 ).superRefine(({ defaultConstraints }, context) =>
   defaultConstraints.forEach(({ topologyKey, whenUnsatisfiable }, index) => {
-    const isFirst = defaultConstraints.findIndex((other) =>
-      other.topologyKey === topologyKey && other.whenUnsatisfiable === whenUnsatisfiable
-    ) === index;
+    const isFirst =
+      defaultConstraints.findIndex((other) =>
+        other.topologyKey === topologyKey && other.whenUnsatisfiable === whenUnsatisfiable
+      ) === index;
     if (isFirst) {
       return;
     }

@@ -125,10 +125,11 @@ Deno.test("an allocation contains alternatives, tolerations, configuration and n
       { name: "r", exactly: { deviceClassName: "gpu", tolerations } },
       { name: "l", firstAvailable: [{ name: "x", deviceClassName: "gpu" }] },
     ],
-    config: [opaque("all"), { ...opaque("l"), requests: ["l"] }, {
-      ...opaque("none"),
-      requests: ["l/y"],
-    }],
+    config: [
+      opaque("all"),
+      { ...opaque("l"), requests: ["l"] },
+      { ...opaque("none"), requests: ["l/y"] },
+    ],
   });
   const conditions = { awaited: ["Attached"], failing: ["Broken"] };
   const plain = { driver: DRIVER, pool: "p", adminAccess: false };
@@ -219,11 +220,10 @@ Deno.test("requests for extended resources are listed per container", () => {
 Deno.test("conditions determine the readiness of an allocated claim", () => {
   const device = { driver: DRIVER, pool: "p", device: "a" };
   const conditions = { bindingConditions: ["Up", "Linked"], bindingFailureConditions: ["Broken"] };
-  const results = [{ ...device, request: "q", device: "free" }, {
-    ...device,
-    ...conditions,
-    request: "r",
-  }];
+  const results = [
+    { ...device, request: "q", device: "free" },
+    { ...device, ...conditions, request: "r" },
+  ];
   const allocationTimestamp = "2026-01-01T00:00:05Z";
   const allocation = { devices: { results }, allocationTimestamp };
   const told = (...types: string[]) => {

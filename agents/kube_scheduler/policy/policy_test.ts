@@ -12,8 +12,7 @@ import {
   start,
 } from "../../../tests/support/followed_policies.ts";
 
-const preferring = (name: string) =>
-  `export default {
+const preferring = (name: string) => `export default {
     filter: (_pod: unknown, node: { name: string }) => node.name !== "c" || "c is mine",
     score: (_pod: unknown, node: { name: string }) => node.name === "${name}" ? 90 : 10,
   };`;

@@ -35,10 +35,10 @@ function lookupOf(volumes: PersistentVolume[], capacities: CSIStorageCapacity[])
 }
 
 function commonOf(dice: Dice) {
-  const accessModes = dice.pick<("ReadWriteOnce" | "ReadWriteMany")[]>([["ReadWriteOnce"], [
-    "ReadWriteOnce",
-    "ReadWriteMany",
-  ]]);
+  const accessModes = dice.pick<("ReadWriteOnce" | "ReadWriteMany")[]>([
+    ["ReadWriteOnce"],
+    ["ReadWriteOnce", "ReadWriteMany"],
+  ]);
   return { storageClassName: dice.pick(["a", "a", "b"]), accessModes };
 }
 
