@@ -143,10 +143,10 @@ socketTest(
   async (stack) => {
     const { certificate: cert, key } = await pairFor("a");
     const accepted = Promise.withResolvers<Socket>();
-    const server = createTlsServer({ cert, key }, {
-      onSecure: accepted.resolve,
-      onError: () => {},
-    });
+    const server = createTlsServer(
+      { cert, key },
+      { onSecure: accepted.resolve, onError: () => {} },
+    );
     stack.defer(() => void server.close());
     await once(server.listen(0, host), "listening");
     const { port } = server.address() as AddressInfo;
@@ -165,10 +165,13 @@ socketTest(
   "ingress: a connection whose bodies wait for a backend is closed at the limit",
   async (stack) => {
     const refused: number[] = [];
-    const { close, port } = listenPlain({ hostname: host, port: 0 }, {
-      ...{ clock: systemClock, idleMillis: 60_000, budgetBytes: 8 * MIB },
-      ...{ serve: () => {}, refused: (status: number) => void refused.push(status) },
-    });
+    const { close, port } = listenPlain(
+      { hostname: host, port: 0 },
+      {
+        ...{ clock: systemClock, idleMillis: 60_000, budgetBytes: 8 * MIB },
+        ...{ serve: () => {}, refused: (status: number) => void refused.push(status) },
+      },
+    );
     stack.defer(() => close(0));
     const load = { port, body: new Uint8Array(200_000), fields: [":path", "/"] };
     const modest = await upload(stack, { ...load, count: 2 });

@@ -90,19 +90,19 @@ Deno.test({
     const directory = await Deno.makeTempDir();
     const store = seenStore(
       road,
-      await openStore({ dataDirectory: "/store" }, {
-        ...denoDeps(),
-        disk: new FakeDisk(),
-      }),
+      await openStore({ dataDirectory: "/store" }, { ...denoDeps(), disk: new FakeDisk() }),
     );
     const kubelets = new KubeletDirectory();
-    const api = await createApiServer({ ...DEFAULT_CONFIG, pkiDirectory: join(directory, "pki") }, {
-      store,
-      kubelets,
-      log: () => {},
-      clock,
-      random: randomFrom((bytes) => crypto.getRandomValues(bytes as Uint8Array<ArrayBuffer>)),
-    });
+    const api = await createApiServer(
+      { ...DEFAULT_CONFIG, pkiDirectory: join(directory, "pki") },
+      {
+        store,
+        kubelets,
+        log: () => {},
+        clock,
+        random: randomFrom((bytes) => crypto.getRandomValues(bytes as Uint8Array<ArrayBuffer>)),
+      },
+    );
     const clientOf = (name: string) =>
       seen(
         road,

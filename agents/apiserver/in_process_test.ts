@@ -63,10 +63,11 @@ async function useEveryVerb(client: Client): Promise<void> {
   const namespace = "default";
   const fails = (call: Promise<unknown>) => assert.rejects(call, ApiError);
   const labels = { "pod-security.kubernetes.io/audit": "restricted" };
-  await client.patch(namespaces, { name: namespace }, {
-    type: MERGE,
-    body: { metadata: { labels } },
-  });
+  await client.patch(
+    namespaces,
+    { name: namespace },
+    { type: MERGE, body: { metadata: { labels } } },
+  );
   const map = await client.create(configMaps, { metadata: { name: "a", namespace } });
   await fails(client.create(configMaps, { metadata: { name: "a", namespace } }));
   await client.create(configMaps, { metadata: { name: "b", namespace } }, { dryRun: true });
@@ -291,9 +292,12 @@ apiTest(
   async (api) => {
     const place = { namespace: "default", name: "a" };
     const body = { apiVersion: "v1", kind: "ConfigMap", metadata: place, data: { a: "1" } };
-    await clientOf(api, ADMIN).patch(configMaps, place, { type: APPLY, body }, {
-      fieldManager: "m",
-    });
+    await clientOf(api, ADMIN).patch(
+      configMaps,
+      place,
+      { type: APPLY, body },
+      { fieldManager: "m" },
+    );
     const { metadata } = await clientOf(api, REPLICA_SETS).patch(configMaps, place, {
       type: MERGE,
       body: { data: { b: "2" } },

@@ -29,14 +29,19 @@ const RESTRICTED = {
 const OF_CONTAINER = {
   ports: [[{ containerPort: 80 }], [{ containerPort: 80, hostPort: 81 }], [{ containerPort: 0 }]],
   env: [[FILE_VARIABLE], [{ name: "A" }, { name: "A", value: "1" }], [{ name: "" }]],
-  resources: [{ limits: { cpu: "1" } }, { claims: [{ name: "gpu" }] }, {
-    requests: { memory: "1m" },
-  }],
-  volumeMounts: [[{ name: "v", mountPath: "/v" }], [{
-    name: "v",
-    mountPath: "/v",
-    mountPropagation: "Bidirectional",
-  }]],
+  resources: [
+    { limits: { cpu: "1" } },
+    { claims: [{ name: "gpu" }] },
+    { requests: { memory: "1m" } },
+  ],
+  volumeMounts: [
+    [{ name: "v", mountPath: "/v" }],
+    [{
+      name: "v",
+      mountPath: "/v",
+      mountPropagation: "Bidirectional",
+    }],
+  ],
   securityContext: [RESTRICTED, { privileged: true }, { procMount: "Unmasked" }],
   livenessProbe: [{ httpGet: { port: 80 } }, { exec: { command: ["x"] }, successThreshold: 2 }],
   readinessProbe: [{ httpGet: { port: 80 } }, { exec: { command: ["x"] }, successThreshold: 2 }],

@@ -56,10 +56,11 @@ const cases: Record<string, (world: World) => Promise<void>> = {
       metadata: { ...created.metadata, labels: { a: "b" } },
     });
     assert.equal(updated.metadata.labels?.a, "b");
-    const patched = await client.patch(pods, { ...place, subresource: "status" }, {
-      type: "application/merge-patch+json",
-      body: { status: { phase: "Running" } },
-    });
+    const patched = await client.patch(
+      pods,
+      { ...place, subresource: "status" },
+      { type: "application/merge-patch+json", body: { status: { phase: "Running" } } },
+    );
     assert.equal(patched.status.phase, "Running");
     await client.delete(pods, place, { gracePeriodSeconds: 0 });
     await assert.rejects(client.get(pods, place), isApiError("NotFound", 404));
@@ -180,11 +181,11 @@ for (const protocol of ["http/1.1", "h2"] as const) {
 }
 
 Deno.test("client, https: paths escape names and omit undefined values", () => {
-  const path = pathOf(pods, { namespace: "a b", name: "x/y", subresource: "log" }, {
-    limit: 5,
-    continue: undefined,
-    labelSelector: "a=b,c!=d",
-  });
+  const path = pathOf(
+    pods,
+    { namespace: "a b", name: "x/y", subresource: "log" },
+    { limit: 5, continue: undefined, labelSelector: "a=b,c!=d" },
+  );
   const expected = "/api/v1/namespaces/a%20b/pods/x%2Fy/log?limit=5&labelSelector=a%3Db%2Cc!%3Dd";
   assert.equal(path, expected);
 });

@@ -20,10 +20,13 @@ const expression = fc.oneof(
   }),
   fc.record({ key, operator: fc.constantFrom("Exists", "DoesNotExist") }),
 );
-const selector: fc.Arbitrary<LabelSelector> = fc.record({
-  matchLabels: fc.dictionary(key, value, { maxKeys: 2 }),
-  matchExpressions: fc.array(expression, { maxLength: 2 }),
-}, { requiredKeys: [] });
+const selector: fc.Arbitrary<LabelSelector> = fc.record(
+  {
+    matchLabels: fc.dictionary(key, value, { maxKeys: 2 }),
+    matchExpressions: fc.array(expression, { maxLength: 2 }),
+  },
+  { requiredKeys: [] },
+);
 const object: fc.Arbitrary<KubeObject> = fc.record({
   metadata: fc.record({
     namespace: fc.constantFrom("one", "one", "two"),

@@ -206,10 +206,12 @@ export function readKubeletDocument(document: unknown, directory: string): Kubel
     if (flag !== undefined) {
       const texts = textsOf(WORDED[name]?.(value) ?? value);
       if (texts === null) problems.push(`${name} must be a value, a list, or NAME: VALUE pairs`);
-      else {values.set(
+      else {
+        values.set(
           flag,
           FILES.includes(name) ? texts.map((one) => resolve(directory, one)) : texts,
-        );}
+        );
+      }
     } else if (Object.hasOwn(FIXED, name)) {
       if (!equalJson(value, FIXED[name])) {
         problems.push(`${name} can only be ${JSON.stringify(FIXED[name])} here`);

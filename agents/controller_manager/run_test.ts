@@ -35,19 +35,23 @@ async function world(config: ControllerManagerConfig = { caPem: "PEM" }) {
     for (const pod of api.all("pods")) {
       if (pod.status?.phase === "Running" || pod.metadata.deletionTimestamp) continue;
       const { namespace, name } = pod.metadata;
-      await client.patch(pods, { namespace, name: name!, subresource: "status" }, {
-        type: "application/merge-patch+json",
-        body: {
-          status: {
-            phase: "Running",
-            conditions: [{
-              type: "Ready",
-              status: "True",
-              lastTransitionTime: new Date(clock.nowMillis()).toISOString(),
-            }],
+      await client.patch(
+        pods,
+        { namespace, name: name!, subresource: "status" },
+        {
+          type: "application/merge-patch+json",
+          body: {
+            status: {
+              phase: "Running",
+              conditions: [{
+                type: "Ready",
+                status: "True",
+                lastTransitionTime: new Date(clock.nowMillis()).toISOString(),
+              }],
+            },
           },
         },
-      });
+      );
     }
   };
   const settle = async (rounds = 20) => {
@@ -163,10 +167,11 @@ Deno.test("controllers: with a slow informer a ReplicaSet creates no duplicates"
   api.holdWatches();
   await clock.advance(60_000);
   const [set] = api.all("replicasets");
-  await client.patch(replicaSets, { namespace: "default", name: "rs" }, {
-    type: "application/merge-patch+json",
-    body: { metadata: { labels: { touched: "yes" } } },
-  });
+  await client.patch(
+    replicaSets,
+    { namespace: "default", name: "rs" },
+    { type: "application/merge-patch+json", body: { metadata: { labels: { touched: "yes" } } } },
+  );
   await clock.advance(60_000);
   assert.equal(api.all("pods").length, 5);
   api.releaseWatches();

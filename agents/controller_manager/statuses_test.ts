@@ -64,11 +64,10 @@ controllersTest(
     await client.patch(autoscalers, PLACE, { type, body: { spec: { maxReplicas: 1 } } });
     await settle();
     const { status } = await client.get<KubeObject>(autoscalers, PLACE);
-    assert.deepEqual([status.currentReplicas, status.desiredReplicas, status.observedGeneration], [
-      2,
-      1,
-      2,
-    ]);
+    assert.deepEqual(
+      [status.currentReplicas, status.desiredReplicas, status.observedGeneration],
+      [2, 1, 2],
+    );
     assert.deepEqual(
       status.conditions.map((one: KubeObject) => `${one.type} ${one.observedGeneration}`),
       ["AbleToScale 2", "ScaledToZero 2"],

@@ -98,10 +98,11 @@ Deno.test("hollow: KWOK's usage objects set the usage of containers, and annotat
     containers.map(({ cpuSeconds, memoryBytes }) => [cpuSeconds, memoryBytes / 2 ** 20]),
     [[0.25, 2], [0.5, 3], [2, 2], [0.001, 1]],
   );
-  const cases = [["value: 250m", "value: much"], ["cpu: {value", "gpu: {value"], [
-    "pod.S",
-    "pot.S",
-  ]];
+  const cases = [
+    ["value: 250m", "value: much"],
+    ["cpu: {value", "gpu: {value"],
+    ["pod.S", "pot.S"],
+  ];
   for (const [from, to] of cases) {
     assert.equal(parseKwokObjects(RULES.replace(from, to), clock).problems.length, 1, to);
   }

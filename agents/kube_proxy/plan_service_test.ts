@@ -72,9 +72,12 @@ const CASES: readonly (readonly [
   expected: readonly string[],
 ])[] = [
   ["ready endpoints", {}, [...TWO, ["n2", "10.0.0.3", "unready"]], ["10.96.0.1:80 -> 1 2"]],
-  ["endpoints without conditions are ready", {}, [["n1", "10.0.0.1", "unset"]], [
-    "10.96.0.1:80 -> 1",
-  ]],
+  [
+    "endpoints without conditions are ready",
+    {},
+    [["n1", "10.0.0.1", "unset"]],
+    ["10.96.0.1:80 -> 1"],
+  ],
   ["headless", { clusterIP: "None" }, TWO, []],
   ["ExternalName", { type: "ExternalName", clusterIP: "" }, [], []],
   ["no ready endpoint", {}, [["n1", "10.0.0.1", "unready"]], ["10.96.0.1:80 -> reject"]],
@@ -84,9 +87,12 @@ const CASES: readonly (readonly [
     [["n1", "10.0.0.1", "draining"], ["n1", "10.0.0.3", "unready"]],
     ["10.96.0.1:80 -> 1"],
   ],
-  ["terminating endpoints are not used otherwise", {}, [...TWO, ["n1", "10.0.0.3", "draining"]], [
-    "10.96.0.1:80 -> 1 2",
-  ]],
+  [
+    "terminating endpoints are not used otherwise",
+    {},
+    [...TWO, ["n1", "10.0.0.3", "draining"]],
+    ["10.96.0.1:80 -> 1 2"],
+  ],
   ["internal policy", { internalTrafficPolicy: "Local" }, TWO, ["10.96.0.1:80 -> 1"]],
   [
     "internal policy, no local endpoint",
@@ -176,11 +182,11 @@ Deno.test("an endpoint in several slices counts once, and is ready if one of the
 });
 
 Deno.test("UDP flows to ready and to terminating endpoints are kept", () => {
-  const rows: readonly Row[] = [...TWO, ["n1", "10.0.0.3", "draining"], [
-    "n1",
-    "10.0.0.4",
-    "unready",
-  ]];
+  const rows: readonly Row[] = [
+    ...TWO,
+    ["n1", "10.0.0.3", "draining"],
+    ["n1", "10.0.0.4", "unready"],
+  ];
   const ports = [{ name: "http", port: 53, protocol: "UDP" as const }];
   const service = { metadata: { name: "dns" }, spec: { clusterIP: "10.96.0.1", ports } };
   const [{ serving }] = planService(service, [{ ...sliceOf(rows), ports }], NODE).datagrams;

@@ -15,11 +15,15 @@ conntrack v1.4.7 (conntrack-tools): 6 flow entries have been shown.
 
 Deno.test("conntrack entries for removed endpoints, or without address translation, are stale", () => {
   const serving = [{ address: "10.0.0.1", port: 53 }];
-  const stale = planStaleFlows(parseFlows(TABLE, 4), [
-    { address: "10.96.0.10", port: 53, family: 4, serving },
-    { address: "10.96.0.11", port: 53, family: 4, serving },
-    { address: null, port: 30053, family: 4, serving },
-  ], ["192.0.2.1/32"]);
+  const stale = planStaleFlows(
+    parseFlows(TABLE, 4),
+    [
+      { address: "10.96.0.10", port: 53, family: 4, serving },
+      { address: "10.96.0.11", port: 53, family: 4, serving },
+      { address: null, port: 30053, family: 4, serving },
+    ],
+    ["192.0.2.1/32"],
+  );
   assert.deepEqual(stale.map(({ original, reply }) => `${original.address} ${reply.address}`), [
     "10.96.0.10 10.0.0.7",
     "10.96.0.11 10.96.0.11",

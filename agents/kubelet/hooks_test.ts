@@ -14,14 +14,17 @@ Deno.test("a hook with HTTPS for a server without TLS is repeated with HTTP, wit
   const { port } = server.address() as { port: number };
   const fallbacks: string[] = [];
   const httpHeaders = [{ name: "Authorization", value: "secret" }, { name: "X-A", value: "b" }];
-  await runHook({ httpGet: { port, path: "/stop", scheme: "HTTPS", httpHeaders } }, {
-    containerId: "c0",
-    container: { name: "c" },
-    podIP: "127.0.0.1",
-    runtime: fakeRuntime(() => {}),
-    signal: new AbortController().signal,
-    onHttpFallback: (message) => void fallbacks.push(message),
-  });
+  await runHook(
+    { httpGet: { port, path: "/stop", scheme: "HTTPS", httpHeaders } },
+    {
+      containerId: "c0",
+      container: { name: "c" },
+      podIP: "127.0.0.1",
+      runtime: fakeRuntime(() => {}),
+      signal: new AbortController().signal,
+      onHttpFallback: (message) => void fallbacks.push(message),
+    },
+  );
   server.close();
   assert.deepEqual(requests, ["/stop undefined b"]);
   assert.deepEqual(fallbacks, [

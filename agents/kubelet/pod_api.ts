@@ -80,10 +80,14 @@ export class PodApi {
     const ended = endedConditions(pod, status).map((type) => ({ type, $patch: "delete" }));
     const conditions = [...status.conditions ?? [], ...ended];
     return await unlessGone(
-      this.#client.patch<Pod>(pods, { namespace, name, subresource: "status" }, {
-        type: "application/strategic-merge-patch+json",
-        body: { metadata: { uid }, status: statusPatch({ ...status, conditions }) },
-      }),
+      this.#client.patch<Pod>(
+        pods,
+        { namespace, name, subresource: "status" },
+        {
+          type: "application/strategic-merge-patch+json",
+          body: { metadata: { uid }, status: statusPatch({ ...status, conditions }) },
+        },
+      ),
     );
   }
 

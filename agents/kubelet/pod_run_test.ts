@@ -58,9 +58,10 @@ Deno.test("a failed or slow preStop hook does not prevent the stop", async () =>
   assert.equal(machine.calls.at(-1), "deletePod");
 
   await using other = await PodMachine.start();
-  const sleeping = withLifecycle({ preStop: { sleep: { seconds: 600 } } }, {
-    terminationGracePeriodSeconds: 1,
-  });
+  const sleeping = withLifecycle(
+    { preStop: { sleep: { seconds: 600 } } },
+    { terminationGracePeriodSeconds: 1 },
+  );
   await other.settle(sleeping);
   await other.settle({ ...sleeping, ...deleted });
   assert.equal(other.calls.at(-1), "deletePod");

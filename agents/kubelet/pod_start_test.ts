@@ -184,10 +184,11 @@ Deno.test("a static pod that was deleted by force returns only after it has stop
 Deno.test("a node's labels of its operating system and architecture are restored", async () => {
   await using machine = await Machine.start();
   const labels = { "kubernetes.io/os": null, "kubernetes.io/arch": "other" };
-  await machine.client.patch(nodes, { name: "n1" }, {
-    type: MERGE,
-    body: { metadata: { labels } },
-  });
+  await machine.client.patch(
+    nodes,
+    { name: "n1" },
+    { type: MERGE, body: { metadata: { labels } } },
+  );
   const found = () =>
     Object.keys(labels).map((key) => machine.api.all("nodes")[0].metadata.labels?.[key]);
   await machine.pass(10_000);

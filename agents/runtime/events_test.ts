@@ -292,10 +292,10 @@ Deno.test("events: a milestone is written although other events have filled the 
 });
 
 Deno.test("events: finishing waits for no retry, and only briefly for a silent server", async () => {
-  const outcomes = [[() => Promise.reject(new Error("refused")), 0], [
-    () => new Promise<never>(() => {}),
-    2_000,
-  ]] as const;
+  const outcomes = [
+    [() => Promise.reject(new Error("refused")), 0],
+    [() => new Promise<never>(() => {}), 2_000],
+  ] as const;
   for (const [create, millis] of outcomes) {
     const { api, clock, note } = world();
     const client = { ...api.client(), create };

@@ -59,9 +59,12 @@ Deno.test("a failed write cancels only the actions that need it", async () => {
   const [bad, good] = [create("taken"), create("in a batch")];
   const batch: Action = { kind: "batch", slowStart: false, writes: [bad, good] };
   const outcome = await performOn(api, [
-    ...inOrder([create("taken"), create("beside")], [], [create("second"), requeue(7)], [
-      create("third"),
-    ]),
+    ...inOrder(
+      [create("taken"), create("beside")],
+      [],
+      [create("second"), requeue(7)],
+      [create("third")],
+    ),
     batch,
     ...after([batch], [create("after the batch")]),
     {

@@ -19,15 +19,18 @@ export class Incoming {
 
   /** @param onCancel called when the reader cancels */
   constructor(onCancel: () => void) {
-    this.readable = new ReadableStream({
-      pull: (controller) => this.#pull(controller),
-      cancel: () => {
-        this.#isCancelled = true;
-        this.#chunks = [];
-        onCancel();
-        this.end(null);
+    this.readable = new ReadableStream(
+      {
+        pull: (controller) => this.#pull(controller),
+        cancel: () => {
+          this.#isCancelled = true;
+          this.#chunks = [];
+          onCancel();
+          this.end(null);
+        },
       },
-    }, { highWaterMark: 0 });
+      { highWaterMark: 0 },
+    );
   }
 
   /** Takes data in; resolves when there is room for more. */

@@ -30,25 +30,28 @@ export function openPort(link: Link, port: number): ByteDuplex {
     errors.reset();
     session.close();
   };
-  const readable = new ReadableStream<Uint8Array>({
-    async pull(controller) {
-      let cause: unknown = null;
-      try {
-        const { done, value } = await reader.read();
-        if (!done) return controller.enqueue(value);
-      } catch (error) {
-        cause = error;
-      }
-      const text = await failure;
-      end();
-      if (text === "" && cause === null) controller.close();
-      else controller.error(text === "" ? cause : new Error(text));
+  const readable = new ReadableStream<Uint8Array>(
+    {
+      async pull(controller) {
+        let cause: unknown = null;
+        try {
+          const { done, value } = await reader.read();
+          if (!done) return controller.enqueue(value);
+        } catch (error) {
+          cause = error;
+        }
+        const text = await failure;
+        end();
+        if (text === "" && cause === null) controller.close();
+        else controller.error(text === "" ? cause : new Error(text));
+      },
+      cancel() {
+        // Drops unread data, which could block the session.
+        reader.cancel().catch(() => {});
+        end();
+      },
     },
-    cancel() {
-      // Drops unread data, which could block the session.
-      reader.cancel().catch(() => {});
-      end();
-    },
-  }, { highWaterMark: 0 });
+    { highWaterMark: 0 },
+  );
   return { readable, writable: data.writable };
 }

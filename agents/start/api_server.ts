@@ -117,10 +117,10 @@ export async function prepareApiServer(
     kubelet: await readKubeletClient(config.kubelet),
   };
   checkConfig(server, log);
-  checkAddress({ address: config.bind, port: config.port }, {
-    address: "--bind-address",
-    port: "--port",
-  });
+  checkAddress(
+    { address: config.bind, port: config.port },
+    { address: "--bind-address", port: "--port" },
+  );
   const host = isUnspecified(config.bind) ? advertiseAddress : config.bind;
   return (deps) => {
     const metrics = () => [...deps.metrics?.() ?? [], ...counters.lines()];

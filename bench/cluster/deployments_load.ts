@@ -72,9 +72,12 @@ export async function deploy(client: Client, all: Applications, version: number)
     const metadata = { namespace: namespaces[at % namespaces.length], name: `app-${at}` };
     const apply = (resource: Resource, apiVersion: string, spec: object) => {
       const body = { apiVersion, kind: resource.kind, metadata, spec };
-      return client.patch(resource, metadata, { type: "application/apply-patch+yaml", body }, {
-        fieldManager: "bench",
-      });
+      return client.patch(
+        resource,
+        metadata,
+        { type: "application/apply-patch+yaml", body },
+        { fieldManager: "bench" },
+      );
     };
     await apply(services, "v1", { selector: { app: metadata.name }, ports: [{ port: 8080 }] });
     await apply(deployments, "apps/v1", deploymentSpec(metadata.name, at, replicas, version));

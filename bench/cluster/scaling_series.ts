@@ -114,10 +114,11 @@ async function podRequests(cluster: Cluster, writes: number): Promise<Costs> {
     name: items[at * 7919 % items.length].metadata.name!,
   });
   const patch = (at: number) =>
-    client.patch(pods, { ...stored(at), subresource: "status" }, {
-      type: MERGE_PATCH,
-      body: { status: { message: `${writes} ${at}` } },
-    });
+    client.patch(
+      pods,
+      { ...stored(at), subresource: "status" },
+      { type: MERGE_PATCH, body: { status: { message: `${writes} ${at}` } } },
+    );
   // No scheduler has this name.
   const spec = { containers: CONTAINERS, schedulerName: "none" };
   const probe = (at: number) => ({ namespace, name: `probe-${at}` });

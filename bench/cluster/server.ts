@@ -181,28 +181,32 @@ async function fill(server: TestServer, count: number): Promise<void> {
   }
   const model = await client.create<KubeObject>(podResource, podOf("pod-0", nodeName(0)));
   const startedAt = new Date().toISOString();
-  await client.update(podResource, {
-    ...model,
-    status: {
-      ...model.status,
-      phase: "Running",
-      conditions: ["Initialized", "Ready", "ContainersReady", "PodScheduled"]
-        .map((type) => ({ type, status: "True", lastTransitionTime: startedAt })),
-      podIP: "10.42.0.2",
-      podIPs: [{ ip: "10.42.0.2" }],
-      startTime: startedAt,
-      containerStatuses: [{
-        name: "c",
-        image: "registry.example/c:1",
-        imageID: "registry.example/c@sha256:0",
-        containerID: "containerd://0",
-        ready: true,
-        started: true,
-        restartCount: 0,
-        state: { running: { startedAt } },
-      }],
+  await client.update(
+    podResource,
+    {
+      ...model,
+      status: {
+        ...model.status,
+        phase: "Running",
+        conditions: ["Initialized", "Ready", "ContainersReady", "PodScheduled"]
+          .map((type) => ({ type, status: "True", lastTransitionTime: startedAt })),
+        podIP: "10.42.0.2",
+        podIPs: [{ ip: "10.42.0.2" }],
+        startTime: startedAt,
+        containerStatuses: [{
+          name: "c",
+          image: "registry.example/c:1",
+          imageID: "registry.example/c@sha256:0",
+          containerID: "containerd://0",
+          ready: true,
+          started: true,
+          restartCount: 0,
+          state: { running: { startedAt } },
+        }],
+      },
     },
-  }, { subresource: "status" });
+    { subresource: "status" },
+  );
   client.close();
   const endpoints = [`unix://${join(server.dataDir, "store.sock")}`];
   const store = await openRemoteStore({ endpoints }, denoDeps({ logLevel: "error" }));

@@ -18,10 +18,13 @@ Deno.test("every value of both sides is printed as its median with its range", (
     runs([5_743, 30], [1_234, 20], [6_001, 10]),
   );
   const [main, others] = resultTables([{ ...medians, unit: "pods/s", labels: { Name: "a" } }]);
-  assert.deepEqual([main[1], others[1]], [
-    ["a", "13,100 pods/s (12,300–100,000)", "5,740 pods/s (1,230–6,000)", "2.3×"],
-    ["a", "2.0 (1.0–9.0) / 20.0 (10.0–30.0)"],
-  ]);
+  assert.deepEqual(
+    [main[1], others[1]],
+    [
+      ["a", "13,100 pods/s (12,300–100,000)", "5,740 pods/s (1,230–6,000)", "2.3×"],
+      ["a", "2.0 (1.0–9.0) / 20.0 (10.0–30.0)"],
+    ],
+  );
 });
 
 Deno.test("the median of an even number of runs favours neither rates nor costs", () => {

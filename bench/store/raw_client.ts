@@ -137,12 +137,15 @@ export class RawClient {
   }
 
   #startReading(): void {
-    const parser = new FrameParser({
-      onFrame: (bytes, frame) => this.#frame(bytes, frame),
-      onBadPreface: () => this.close(),
-      onOversized: () => this.close(),
-      stopped: () => false,
-    }, { expectPreface: false });
+    const parser = new FrameParser(
+      {
+        onFrame: (bytes, frame) => this.#frame(bytes, frame),
+        onBadPreface: () => this.close(),
+        onOversized: () => this.close(),
+        stopped: () => false,
+      },
+      { expectPreface: false },
+    );
     this.#conn.start((bytes) => {
       parser.receive(bytes);
       this.onRead();

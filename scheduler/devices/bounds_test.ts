@@ -45,10 +45,15 @@ function pairs(count: number): ClaimRow {
   return of(asks, ...range(count).map((i) => same("root", `gpu${i}`, `nic${i}`)));
 }
 
-const PROFILES = [["7g", 8, [0]], ["1g", 1, range(7)], ["2g", 2, [0, 2, 4]], ["3g", 4, [
-  0,
-  4,
-]]] as const;
+const PROFILES = [
+  ["7g", 8, [0]],
+  ["1g", 1, range(7)],
+  ["2g", 2, [0, 2, 4]],
+  ["3g", 4, [
+    0,
+    4,
+  ]],
+] as const;
 
 /** Eight GPUs with all their partitions. @param busy GPUs whose first eighth is in use */
 function partitions(busy: number): SliceRow {

@@ -115,12 +115,10 @@ export class SearchAhead {
       const verdicts = this.#verdicts;
       if (fixed === undefined || structure !== table.structureGeneration) {
         structure = table.structureGeneration;
-        fixed = prepareFilters({ ...profile, filters }, {
-          table,
-          pod,
-          spec: pod.template.spec,
-          verdicts,
-        });
+        fixed = prepareFilters(
+          { ...profile, filters },
+          { table, pod, spec: pod.template.spec, verdicts },
+        );
       }
       filterRows(table, fixed, verdicts, { from: row, to: row + 1 });
       if (verdicts[row] !== FEASIBLE) continue;

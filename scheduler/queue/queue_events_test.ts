@@ -140,11 +140,10 @@ Deno.test("arrivals are counted by queue and event, waiting pods by plugin", () 
   const entry = queue.find("a")!.entry;
   assert.equal(entry.isFlushed, true);
   const { active, backoff, unschedulable } = queue.arrivals;
-  assert.deepEqual([...active], [
-    ["UnschedulablePodAdd", 2],
-    ["BackoffComplete", 1],
-    ["UnschedulableTimeout", 1],
-  ]);
+  assert.deepEqual(
+    [...active],
+    [["UnschedulablePodAdd", 2], ["BackoffComplete", 1], ["UnschedulableTimeout", 1]],
+  );
   assert.deepEqual([...backoff], [["ScheduleAttemptFailure", 1]]);
   assert.deepEqual([...unschedulable], [["UnschedulablePodAdd", 1], ["ScheduleAttemptFailure", 1]]);
 });

@@ -56,9 +56,11 @@ const CASES: Record<string, (cluster: SmallCluster) => () => void> = {
   },
   "a node joins the domain of its group"(cluster) {
     cluster.scheduler.setGroup(GROUP, { minCount: 1, topologyKey: "zone" }, 0);
-    cluster.node("b", { zone: "two" }).pod("q@a", {}, { group: GROUP }).pod("p", {}, {
-      group: GROUP,
-    });
+    cluster.node("b", { zone: "two" }).pod("q@a", {}, { group: GROUP }).pod(
+      "p",
+      {},
+      { group: GROUP },
+    );
     return () => cluster.node("b", { zone: "one" });
   },
   "a nominated pod is bound to another node"(cluster) {

@@ -25,13 +25,21 @@ function refusal(conf: ConfState, by: ConfChange): string {
   return outcome.kind === "invalid" ? outcome.reason : "changed";
 }
 
-const arbitraryChange: fc.Arbitrary<ConfChange> = fc.record({
-  changes: fc.tuple(fc.record({
-    type: fc.constantFrom("addVoter", "addLearner", "remove", "update"),
-    id: fc.bigInt({ min: 0n, max: (1n << 64n) - 1n }),
-  }, { noNullPrototype: true })),
-  context: fc.uint8Array({ maxLength: 40 }),
-}, { noNullPrototype: true });
+const arbitraryChange: fc.Arbitrary<ConfChange> = fc.record(
+  {
+    changes: fc.tuple(
+      fc.record(
+        {
+          type: fc.constantFrom("addVoter", "addLearner", "remove", "update"),
+          id: fc.bigInt({ min: 0n, max: (1n << 64n) - 1n }),
+        },
+        { noNullPrototype: true },
+      ),
+    ),
+    context: fc.uint8Array({ maxLength: 40 }),
+  },
+  { noNullPrototype: true },
+);
 
 Deno.test("a change survives encoding", () => {
   fc.assert(fc.property(arbitraryChange, (original) => {

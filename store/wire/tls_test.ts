@@ -70,10 +70,10 @@ async function issue(
     notAfter: new Date(Date.now() + (options.expired ? -3600_000 : 3600_000)),
     extensions: [
       new x509.ExtendedKeyUsageExtension([x509.ExtendedKeyUsage[usage]]),
-      new x509.SubjectAlternativeNameExtension([{ type: "ip", value: "127.0.0.1" }, {
-        type: "dns",
-        value: "localhost",
-      }]),
+      new x509.SubjectAlternativeNameExtension([
+        { type: "ip", value: "127.0.0.1" },
+        { type: "dns", value: "localhost" },
+      ]),
     ],
   });
   const der = await crypto.subtle.exportKey("pkcs8", keys.privateKey);

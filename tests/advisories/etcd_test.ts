@@ -71,10 +71,14 @@ async function withMember(run: (member: Member) => Promise<void>): Promise<void>
   const stores: Store[] = [];
   const ask: Member["ask"] = (caller, method, fields = [], metadata = tokens.get(caller)) =>
     new Promise((resolve) => {
-      const call = channel.stream(`/etcdserverpb.${method}`, {
-        onMessage: () => {},
-        onEnd: ({ status }) => resolve(status.code === 0 ? "" : status.message),
-      }, { metadata });
+      const call = channel.stream(
+        `/etcdserverpb.${method}`,
+        {
+          onMessage: () => {},
+          onEnd: ({ status }) => resolve(status.code === 0 ? "" : status.message),
+        },
+        { metadata },
+      );
       call.send(encodeFields(fields));
       call.end();
     });
@@ -212,11 +216,10 @@ memberTest(
     assert.equal(await ask("root", "Auth/RoleRevokePermission", [[1, "guest"], [2, "news"]]), "");
     for (const key of ["news", "open"]) await ask("root", "KV/Put", [[1, key]]);
     await until(() => news.length === 2 && open.length === 2);
-    assert.deepEqual({ fromKey, news, open }, {
-      fromKey: [DENIED],
-      news: ["put", DENIED],
-      open: ["put", "put"],
-    });
+    assert.deepEqual(
+      { fromKey, news, open },
+      { fromKey: [DENIED], news: ["put", DENIED], open: ["put", "put"] },
+    );
   },
 );
 
@@ -239,10 +242,10 @@ memberTest(
 );
 
 memberTest("etcd: no password is in the log or in the data directory", async (member) => {
-  const wrong = await member.ask("anonymous", "Auth/Authenticate", [[1, "root"], [
-    2,
-    `${PASSWORD}!`,
-  ]]);
+  const wrong = await member.ask("anonymous", "Auth/Authenticate", [
+    [1, "root"],
+    [2, `${PASSWORD}!`],
+  ]);
   assert.match(wrong, /authentication failed/);
   assert.equal(
     await member.ask("root", "Auth/UserChangePassword", [[1, "guest"], [2, PASSWORD]]),

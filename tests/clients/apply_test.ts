@@ -3,8 +3,7 @@ import assert from "node:assert/strict";
 import { HOLLOW, Kubectl, KUBECTLS, withCluster } from "../system/cluster.ts";
 import { systemTest } from "../system/tools.ts";
 
-const manifest = (replicas: number) =>
-  `apiVersion: apps/v1
+const manifest = (replicas: number) => `apiVersion: apps/v1
 kind: Deployment
 metadata: {name: web}
 spec:

@@ -77,8 +77,10 @@ systemTest(
       });
 
       await test.step("a CronJob creates a Job that completes", async () => {
-        await kubectl.until("get cronjob often -o=jsonpath={.status}", (text) =>
-          text.includes("lastSuccessfulTime"));
+        await kubectl.until(
+          "get cronjob often -o=jsonpath={.status}",
+          (text) => text.includes("lastSuccessfulTime"),
+        );
         assert.match(await kubectl.ok("get jobs -o name"), /^job.batch\/often-\d+$/m);
       });
 
@@ -86,8 +88,7 @@ systemTest(
         await kubectl.ok("delete job twenty");
         await kubectl.ok(`patch job broken -p '{"spec":{"ttlSecondsAfterFinished":0}}'`);
         for (const name of ["twenty", "broken"]) {
-          await kubectl.until(`get jobs,pods -l job-name=${name} -o name`, (text) =>
-            text === "");
+          await kubectl.until(`get jobs,pods -l job-name=${name} -o name`, (text) => text === "");
         }
       });
 

@@ -21,17 +21,17 @@ systemTest("bench --list shows every bench, and each of them loads", [], async (
   const names = Array.from(stdout.matchAll(/^ {2}(\w+) {2,}\S/gm), ([, name]) => name);
   assert(names.length >= 25, stdout);
   const unknown = await benchCommand("stor");
-  assert.deepEqual([unknown.code, unknown.stderr], [
-    1,
-    'bench: no bench is named "stor" (did you mean store?)\n',
-  ]);
+  assert.deepEqual(
+    [unknown.code, unknown.stderr],
+    [1, 'bench: no bench is named "stor" (did you mean store?)\n'],
+  );
   assert.match((await benchCommand("micro", "--help")).stdout, /\nFlags:\n {2}--\S+ \S+ +\w/);
   // The function that prints this message also prints the help.
   for (const name of names) {
     const refused = await benchCommand(name, "--nonsense");
-    assert.deepEqual([refused.code, refused.stderr], [
-      1,
-      `bench ${name}: unknown flag --nonsense (--help lists every flag)\n`,
-    ]);
+    assert.deepEqual(
+      [refused.code, refused.stderr],
+      [1, `bench ${name}: unknown flag --nonsense (--help lists every flag)\n`],
+    );
   }
 });

@@ -155,10 +155,11 @@ systemTest(
       assert.equal(schema.status.succeeded, 1);
       await hasWord("is a.");
 
-      await client.patch(helmCharts, { namespace: "kube-system", name: "app" }, {
-        type: "application/merge-patch+json",
-        body: { spec: { valuesContent: null } },
-      });
+      await client.patch(
+        helmCharts,
+        { namespace: "kube-system", name: "app" },
+        { type: "application/merge-patch+json", body: { spec: { valuesContent: null } } },
+      );
       await hasWord("is .");
       await reaches("app", /^Installed:/);
 

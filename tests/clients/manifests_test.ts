@@ -82,10 +82,10 @@ systemTest(
       const status = await balsa("status", "-o", "json", "--data-dir", cluster.dataDir);
       const { dataDir, nodes, problems, servers } = JSON.parse(status.stdout);
       assert.equal(dataDir, cluster.dataDir);
-      assert.deepEqual({ nodes, servers }, {
-        nodes: { total: 2, ready: 2 },
-        servers: { total: 1, answering: 1 },
-      });
+      assert.deepEqual(
+        { nodes, servers },
+        { nodes: { total: 2, ready: 2 }, servers: { total: 1, answering: 1 } },
+      );
       assert(problems.some(({ advice }: { advice: string }) => advice === "balsa snapshot save"));
       assert.match(JSON.stringify(problems), /manifest broken\.yaml: .*line 8/);
       assert.equal(status.code, 1);

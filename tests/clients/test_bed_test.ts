@@ -77,8 +77,7 @@ async function define({ kubectl }: World, group: string, kind: string): Promise<
   await kubectl.ok(`wait --for=condition=Established crd/${plural}.${group} ${TIMEOUT}`);
 }
 
-const stage = (name: string, spec: string) =>
-  `apiVersion: kwok.x-k8s.io/v1alpha1
+const stage = (name: string, spec: string) => `apiVersion: kwok.x-k8s.io/v1alpha1
 kind: Stage
 metadata: {name: ${name}}
 spec:

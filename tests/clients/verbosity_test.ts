@@ -78,12 +78,16 @@ async function failSnapshot({ dataDir }: TestCluster): Promise<void> {
   const clock = new ManualClock(Date.now());
   const reports: (string | null)[] = [];
   const snapshotPassphraseFile = join(dataDir, "missing");
-  const stop = startSnapshots(dataDir, {
-    ...{ snapshotSchedule: parsed.schedule, snapshotRetention: 1, snapshotPassphraseFile },
-    ...{ s3Endpoint: null, s3EndpointCa: null, s3Region: "", s3CredentialsFile: null },
-    s3BucketLookupType: "auto",
-    snapshotDir: join(dataDir, "other"),
-  }, { clock, log() {}, report: (problem) => void reports.push(problem?.what ?? null) });
+  const stop = startSnapshots(
+    dataDir,
+    {
+      ...{ snapshotSchedule: parsed.schedule, snapshotRetention: 1, snapshotPassphraseFile },
+      ...{ s3Endpoint: null, s3EndpointCa: null, s3Region: "", s3CredentialsFile: null },
+      s3BucketLookupType: "auto",
+      snapshotDir: join(dataDir, "other"),
+    },
+    { clock, log() {}, report: (problem) => void reports.push(problem?.what ?? null) },
+  );
   await clock.advance(60_000);
   await until(() => reports.length > 0);
   await Deno.writeTextFile(snapshotPassphraseFile, "a passphrase that is long enough");

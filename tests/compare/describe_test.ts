@@ -3,8 +3,8 @@ import assert from "node:assert/strict";
 import { describe, difference } from "./describe.ts";
 
 const run = (hash: string, suffix: string, ready: number) =>
-  describe([
-    {
+  describe(
+    [{
       kind: "ReplicaSet",
       metadata: {
         name: `web-${hash}`,
@@ -16,20 +16,20 @@ const run = (hash: string, suffix: string, ready: number) =>
         readyReplicas: ready,
         conditions: [{ type: "Ok", lastTransitionTime: TIMES[ready] }],
       },
-    },
-    {
+    }, {
       kind: "Pod",
       metadata: { name: `web-${hash}-${suffix}`, generateName: `web-${hash}-` },
       spec: { nodeName: suffix },
-    },
-  ], [{
-    metadata: { name: suffix },
-    source: { component: "replicaset-controller" },
-    involvedObject: { kind: "ReplicaSet", name: `web-${hash}` },
-    type: "Normal",
-    reason: "SuccessfulCreate",
-    message: `Created pod: web-${hash}-${suffix}`,
-  }]);
+    }],
+    [{
+      metadata: { name: suffix },
+      source: { component: "replicaset-controller" },
+      involvedObject: { kind: "ReplicaSet", name: `web-${hash}` },
+      type: "Normal",
+      reason: "SuccessfulCreate",
+      message: `Created pod: web-${hash}-${suffix}`,
+    }],
+  );
 
 const TIMES = ["2026-01-01T00:00:00Z", "2026-01-02T00:00:00Z"];
 

@@ -24,13 +24,16 @@ type Open = (options: Partial<HttpsClientOptions>) => Client;
 
 async function withServer(test: (clients: Record<string, Client>, open: Open) => Promise<void>) {
   const pkiDirectory = await Deno.makeTempDir();
-  const server = await createApiServer({ ...DEFAULT_CONFIG, port: 0, pkiDirectory }, {
-    store: new MemoryStore(),
-    clock: { ...systemClock, every: () => () => {} },
-    random: randomFrom((bytes) => void crypto.getRandomValues(bytes as Uint8Array<ArrayBuffer>)),
-    log: () => {},
-    kubelets: {} as KubeletPort,
-  });
+  const server = await createApiServer(
+    { ...DEFAULT_CONFIG, port: 0, pkiDirectory },
+    {
+      store: new MemoryStore(),
+      clock: { ...systemClock, every: () => () => {} },
+      random: randomFrom((bytes) => void crypto.getRandomValues(bytes as Uint8Array<ArrayBuffer>)),
+      log: () => {},
+      kubelets: {} as KubeletPort,
+    },
+  );
   const port = await server.listen();
   const { ca, admin } = server.pki;
   const opened: { close(): void }[] = [];
@@ -103,9 +106,11 @@ Deno.test({
       const containers = [{ name: "c", image: "i", env: [{ name: "A", value: "ä" }] }];
       for (let at = 0; at < 510; at++) {
         const metadata = { namespace: "default", name: `t${1000 + at}` };
-        await direct.create(podTemplates, { metadata, template: { spec: { containers } } }, {
-          fieldManager: "test",
-        });
+        await direct.create(
+          podTemplates,
+          { metadata, template: { spec: { containers } } },
+          { fieldManager: "test" },
+        );
       }
       const read = async (client: Client, resource = podTemplates) => {
         const informer = new Informer({ client, clock: systemClock, resource });
@@ -184,9 +189,11 @@ Deno.test({
       await direct.create(serviceAccounts, { metadata: { ...place, name: "default" } });
       const watches = await Promise.all([json, protobuf].map((client) => client.watch(pods)));
       const spec = { containers: [{ name: "c", image: "i" }] };
-      const made = await direct.create<KubeObject>(pods, { metadata: place, spec }, {
-        fieldManager: "maker",
-      });
+      const made = await direct.create<KubeObject>(
+        pods,
+        { metadata: place, spec },
+        { fieldManager: "maker" },
+      );
       const { managedFields, ...metadata } = made.metadata;
       const [[whole], [short]] = await Promise.all(
         watches.map(async (watch) => (await watch[Symbol.asyncIterator]().next()).value),

@@ -202,10 +202,10 @@ test("a Deployment slows down if admission changes the template of its ReplicaSe
 });
 
 for (
-  const [match, key] of [["matchExpressions", "kubernetes.io/hostname"], [
-    "matchFields",
-    "metadata.name",
-  ]]
+  const [match, key] of [
+    ["matchExpressions", "kubernetes.io/hostname"],
+    ["matchFields", "metadata.name"],
+  ]
 ) {
   test(`a DaemonSet slows down if admission moves its pods with ${match}`, async (tools) => {
     const all = await tools.all(nodes);

@@ -40,10 +40,13 @@ function toolsOf({ client, clock }: Cluster) {
       return create(resource, { ...original, ...changes, metadata: own });
     },
     patch: (resource: Resource, name: string, body: object) =>
-      settle(user.patch(resource, { namespace: "prod", name }, {
-        type: "application/merge-patch+json",
-        body,
-      })),
+      settle(
+        user.patch(
+          resource,
+          { namespace: "prod", name },
+          { type: "application/merge-patch+json", body },
+        ),
+      ),
     remove: (resource: Resource, { metadata }: KubeObject, options: object = {}) =>
       settle(user.delete(resource, { ...metadata, name: metadata.name! }, options)),
     images: async () => (await all(rows.pods)).map(({ spec }) => spec.containers[0].image),

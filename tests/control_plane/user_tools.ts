@@ -25,10 +25,11 @@ function toolsOf(cluster: Cluster) {
     all: async (resource: Resource) =>
       (await user.list(resource, resource.namespaced ? { namespace } : {})).items,
     patch: (resource: Resource, name: string, body: object, subresource?: string) =>
-      user.patch(resource, { ...resource.namespaced && { namespace }, name, subresource }, {
-        type: "application/merge-patch+json",
-        body,
-      }),
+      user.patch(
+        resource,
+        { ...resource.namespaced && { namespace }, name, subresource },
+        { type: "application/merge-patch+json", body },
+      ),
     quota: (hard: object) => create(resourceQuotas, "q", { hard }).then(() => pass(1)),
     podsEver: () => new Set(cluster.writes.filter((key) => key.startsWith("pods/"))).size,
   };

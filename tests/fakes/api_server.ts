@@ -106,15 +106,18 @@ export async function startRealApi(
   } = overrides;
   const clock = new HandClock(startMillis);
   const pkiDirectory = pkiDirectoryFor({ startMillis, ...config });
-  const server = await createApiServer({ ...DEFAULT_CONFIG, pkiDirectory, ...config }, {
-    store,
-    clock,
-    random: randomFrom(seededFill(7)),
-    log,
-    kubelets,
-    changeStoreVersion,
-    ...(components === undefined ? {} : { components }),
-  });
+  const server = await createApiServer(
+    { ...DEFAULT_CONFIG, pkiDirectory, ...config },
+    {
+      store,
+      clock,
+      random: randomFrom(seededFill(7)),
+      log,
+      kubelets,
+      changeStoreVersion,
+      ...(components === undefined ? {} : { components }),
+    },
+  );
   const api: RealApi = {
     server,
     store,

@@ -19,20 +19,23 @@ export async function openHostedStore(
   const [here, there] = createChannel(ringBytes);
   const host = new StoreHost(there, deps);
   let crash: HostedStore["crash"] = () => {};
-  const served = await openThreadedStore({ options, listenClientUrls: [], tls: undefined }, {
-    connect({ onError, onMessage }) {
-      crash = onError;
-      const channel = new Channel(here, onMessage);
-      // Waiting for shared memory does not keep the event loop running.
-      const timer = setInterval(() => {}, 1000);
-      const terminate = () => {
-        clearInterval(timer);
-        channel.close();
-      };
-      return { channel, terminate };
+  const served = await openThreadedStore(
+    { options, listenClientUrls: [], tls: undefined },
+    {
+      connect({ onError, onMessage }) {
+        crash = onError;
+        const channel = new Channel(here, onMessage);
+        // Waiting for shared memory does not keep the event loop running.
+        const timer = setInterval(() => {}, 1000);
+        const terminate = () => {
+          clearInterval(timer);
+          channel.close();
+        };
+        return { channel, terminate };
+      },
+      log: deps.log,
+      now: () => deps.timer.now(),
     },
-    log: deps.log,
-    now: () => deps.timer.now(),
-  });
+  );
   return { ...served, host, crash };
 }

@@ -141,11 +141,10 @@ async function serveHttp2(port: ApiPort, identities: Identities, seen: string[])
       };
     },
   });
-  const { port: bound } = await server.listenTls({ hostname: "127.0.0.1", port: 0 }, {
-    ...identities.server,
-    ca: identities.ca,
-    requestCert: true,
-  });
+  const { port: bound } = await server.listenTls(
+    { hostname: "127.0.0.1", port: 0 },
+    { ...identities.server, ca: identities.ca, requestCert: true },
+  );
   return { bound, close: () => server.shutdown(0) };
 }
 

@@ -29,21 +29,27 @@ systemTest(
   async () => {
     try {
       for (const place of PLACES) await must(["ip", "netns", "add", nameOf(place)]);
-      await must(["ip", "-n", nameOf("link"), "-batch", "-"], [
-        "link add br0 type bridge",
-        "link set br0 up",
-        ...PLACES.slice(1).flatMap((place) => [
-          `link add ${place} type veth peer name eth0 netns ${nameOf(place)}`,
-          `link set ${place} master br0 up`,
-        ]),
-      ]);
+      await must(
+        ["ip", "-n", nameOf("link"), "-batch", "-"],
+        [
+          "link add br0 type bridge",
+          "link set br0 up",
+          ...PLACES.slice(1).flatMap((place) => [
+            `link add ${place} type veth peer name eth0 netns ${nameOf(place)}`,
+            `link set ${place} master br0 up`,
+          ]),
+        ],
+      );
       for (const [index, place] of PLACES.slice(1).entries()) {
-        await must(["ip", "-n", nameOf(place), "-batch", "-"], [
-          "link set lo up",
-          "link set eth0 up",
-          `addr add 192.0.2.${index + 1}/24 dev eth0`,
-          `addr add 2001:db8::${index + 1}/64 dev eth0 nodad`,
-        ]);
+        await must(
+          ["ip", "-n", nameOf(place), "-batch", "-"],
+          [
+            "link set lo up",
+            "link set eth0 up",
+            `addr add 192.0.2.${index + 1}/24 dev eth0`,
+            `addr add 2001:db8::${index + 1}/64 dev eth0 nodad`,
+          ],
+        );
       }
       await playHistory();
     } finally {

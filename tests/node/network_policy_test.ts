@@ -296,10 +296,7 @@ systemTest(
         (await ask(place, { kind: "tcp", host, port: TCP_PORT }))[0];
       try {
         for (
-          const [node, address] of [["10.244.1.1", "address"], [
-            "fd00:244::1",
-            "address6",
-          ]] as const
+          const [node, address] of [["10.244.1.1", "address"], ["fd00:244::1", "address6"]] as const
         ) {
           await until(async () => await tcp("a", node) === `node ${PODS.a[address]}`);
           assert.equal(await tcp("b", node), "refused");

@@ -42,14 +42,17 @@ export async function connect(
     ["switch", ...ends.map(([place]) => place)]
       .map((place) => `netns add ${nameOf(place)}`),
   );
-  await must([ip, "-n", nameOf("switch"), "-batch", "-"], [
-    "link add br0 type bridge",
-    "link set br0 up",
-    ...ends.flatMap(([place]) => [
-      `link add name to-${place} type veth peer name eth0 netns ${nameOf(place)}`,
-      `link set to-${place} master br0 up`,
-    ]),
-  ]);
+  await must(
+    [ip, "-n", nameOf("switch"), "-batch", "-"],
+    [
+      "link add br0 type bridge",
+      "link set br0 up",
+      ...ends.flatMap(([place]) => [
+        `link add name to-${place} type veth peer name eth0 netns ${nameOf(place)}`,
+        `link set to-${place} master br0 up`,
+      ]),
+    ],
+  );
   for (const [place, ...addresses] of ends) {
     const commands = addresses.map((one) =>
       `addr add ${one}/${one.includes(":") ? "64 nodad" : 24} dev eth0`
@@ -118,11 +121,14 @@ export async function startNodes(
 /** Makes the switch a router between two subnets, without routes for pods. */
 export async function route(near: readonly string[], far: string): Promise<void> {
   const ip = requireTool("ip");
-  await must([ip, "-n", nameOf("switch"), "-batch", "-"], [
-    `link set to-${far} nomaster up`,
-    "addr add 192.0.2.254/24 dev br0",
-    `addr add 198.51.100.254/24 dev to-${far}`,
-  ]);
+  await must(
+    [ip, "-n", nameOf("switch"), "-batch", "-"],
+    [
+      `link set to-${far} nomaster up`,
+      "addr add 192.0.2.254/24 dev br0",
+      `addr add 198.51.100.254/24 dev to-${far}`,
+    ],
+  );
   await must([...inside("switch"), "sysctl", "-qw", "net.ipv4.ip_forward=1"]);
   const lead = (place: string, to: string, via: string) =>
     must([ip, "-n", nameOf(place), "route", "add", to, "via", via]);

@@ -33,8 +33,8 @@ const SOCKETS = `
   import { once } from "node:events";
   import { connect } from "node:net";
   import { asProxy, boundFor, useProxyGroup } from "${
-  import.meta.resolve("../../agents/addons/network/proxy_group.ts")
-}";
+    import.meta.resolve("../../agents/addons/network/proxy_group.ts")
+  }";
   const [host, port] = ["${TWO.pod}", ${TCP_PORT}];
   const print = (bytes) => console.log(new TextDecoder().decode(bytes).trim());
   useProxyGroup();

@@ -142,10 +142,11 @@ systemTest("packets between pods of different nodes are encrypted", NEEDS, async
       await must([requireTool("ip"), "-n", nameOf("n3"), "link", "del", "balsa-wireguard"]);
       // Nodes check their network every half minute, and after each change of another node.
       const addresses = [{ type: "InternalIP", address: three.address6 }];
-      await client.patch(nodes, { name: "n4", subresource: "status" }, {
-        type: "application/merge-patch+json",
-        body: { status: { addresses } },
-      });
+      await client.patch(
+        nodes,
+        { name: "n4", subresource: "status" },
+        { type: "application/merge-patch+json", body: { status: { addresses } } },
+      );
       await becomes("n3pod", one.pod, `n1pod ${three.pod}`);
     });
     await t.step("a replaced key is applied immediately", async () => {

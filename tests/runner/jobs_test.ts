@@ -162,8 +162,8 @@ Deno.test("saved durations replace those of the same jobs, and those of deleted 
   Deno.writeTextFileSync(path, "header\n1\t1\tkept\n2\t2\tdeleted\n3\t3\tagain\n");
   const measured = new Map([["again", { seconds: 0.2, cpuSeconds: 0.14 }]]);
   saveDurations(measured, (name) => name !== "deleted", path);
-  assert.deepEqual([...readDurations(path)], [
-    ["again", { seconds: 1, cpuSeconds: 0.1 }],
-    ["kept", { seconds: 1, cpuSeconds: 1 }],
-  ]);
+  assert.deepEqual(
+    [...readDurations(path)],
+    [["again", { seconds: 1, cpuSeconds: 0.1 }], ["kept", { seconds: 1, cpuSeconds: 1 }]],
+  );
 });

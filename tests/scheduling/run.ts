@@ -93,9 +93,13 @@ class History {
     [this.#api, this.#clock, this.#dice, this.#say] = [api, clock, dice, say];
     this.#cluster = new Cluster(api.client("users"), clock);
     this.#constraints = new Constraints(this.#cluster);
-    const variant = dice.pick([{}, {}, {}, { extenders: [EXTENDER] }, {
-      policy: dice.pick(POLICIES),
-    }]);
+    const variant = dice.pick([
+      {},
+      {},
+      {},
+      { extenders: [EXTENDER] },
+      { policy: dice.pick(POLICIES) },
+    ]);
     const onPolicyError = (problem: string) => this.#problems.add(problem);
     this.#options = { clock, config: CONFIG, onPolicyError, ...variant };
     this.#users = new Users(this.#cluster, dice, "policy" in variant);

@@ -115,12 +115,11 @@ export class Users {
     const running = cluster.bound().filter((it) => groupOf(it) && !it.metadata.deletionTimestamp);
     if (running.length === 0) return await this.act();
     const group = dice.pick(running.map(groupOf));
-    const fates = dice.pick([["deleted"], ["Succeeded", "Failed"], [
-      "Succeeded",
-      "Failed",
-      "deleted",
-      "",
-    ]]);
+    const fates = dice.pick([
+      ["deleted"],
+      ["Succeeded", "Failed"],
+      ["Succeeded", "Failed", "deleted", ""],
+    ]);
     const lost: KubeObject[] = [];
     for (const pod of running.filter((it) => groupOf(it) === group)) {
       const phase = dice.pick(fates);

@@ -313,19 +313,26 @@ class Client {
       return this.#world.watch(this.#target(), { ...plan, start: last.log.resumeAt }, { who });
     }
     const old = Math.max(1, history.contiguous - random.nextInt(400));
-    const [from, end] = random.pick([["k", "l"], ["\0", "\0"], ["k03", ""], ["l", "m"], [
-      "m",
-      "n",
-    ]]);
+    const [from, end] = random.pick([
+      ["k", "l"],
+      ["\0", "\0"],
+      ["k03", ""],
+      ["l", "m"],
+      ["m", "n"],
+    ]);
     const filter = random.nextInt(8);
-    return this.#world.watch(this.#target(), {
-      from,
-      end,
-      start: random.chance(0.4) ? old : 0,
-      prevKv: random.chance(0.2),
-      noPut: filter === 0,
-      noDelete: filter === 1,
-    }, { who });
+    return this.#world.watch(
+      this.#target(),
+      {
+        from,
+        end,
+        start: random.chance(0.4) ? old : 0,
+        prevKv: random.chance(0.2),
+        noPut: filter === 0,
+        noDelete: filter === 1,
+      },
+      { who },
+    );
   }
 
   #compact(): void {

@@ -67,11 +67,13 @@ Deno.test("a leader whose disk hangs is replaced, also if only its own clients w
 
 Deno.test("leadership does not circle among bad disks", async () => {
   for (
-    const delays of [[3_000, 3_000, 3_000], [2_000, 1_500, 1_000], [5_000, 5_000, 0], [
-      9e9,
-      2_500,
-      0,
-    ], [4_000, 150, 0]]
+    const delays of [
+      [3_000, 3_000, 3_000],
+      [2_000, 1_500, 1_000],
+      [5_000, 5_000, 0],
+      [9e9, 2_500, 0],
+      [4_000, 150, 0],
+    ]
   ) {
     const { world, leader, followers } = await startCluster();
     const { term } = leader.core!;

@@ -46,11 +46,11 @@ export async function start(path: string, deadlineMillis = 30_000) {
 export async function checkEndsWithScheduler(name: string, text: string): Promise<void> {
   const program = `
       import { PolicyProcess } from "${
-    import.meta.resolve("../../agents/kube_scheduler/policy/process/policy_process.ts")
-  }";
+        import.meta.resolve("../../agents/kube_scheduler/policy/process/policy_process.ts")
+      }";
       const process = new PolicyProcess(${
-    JSON.stringify({ path: await fileOf(name, text), text })
-  });
+        JSON.stringify({ path: await fileOf(name, text), text })
+      });
       process.loaded();
       console.error = (pid) => [console.log(pid), Deno.kill(Deno.pid, "SIGKILL")];
       process.request({ request: "score", pod: { gpu: null }, nodes: [{}] }, 60_000);`;

@@ -41,12 +41,15 @@ export async function openValueMember(disk = new FakeDisk(), options: Partial<St
   const readInBackground = (path: string, offset: number, into: Uint8Array) =>
     Promise.try(() => reads.fails ? 0 : open(path, { create: false }).readAt(offset, into));
   const messages: string[] = [];
-  const opened = await openMember({ dataDirectory: "/d", segmentBytes: 32_768, ...options }, {
-    disk: Object.assign(disk, { readInBackground }),
-    timer,
-    random: seededRandom(1),
-    log: (_, message) => messages.push(message),
-  });
+  const opened = await openMember(
+    { dataDirectory: "/d", segmentBytes: 32_768, ...options },
+    {
+      disk: Object.assign(disk, { readInBackground }),
+      timer,
+      random: seededRandom(1),
+      log: (_, message) => messages.push(message),
+    },
+  );
   const store = new LocalStore(opened);
   /** Writes the next version of a pod, as an API server does. */
   const write = (pod: number, length = 3_000) => {

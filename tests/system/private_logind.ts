@@ -18,8 +18,9 @@ const LOGIN = ["org.freedesktop.login1", "/org/freedesktop/login1"];
 const SYSTEMD = ["org.freedesktop.systemd1", "/org/freedesktop/systemd1"];
 const MOCK = "org.freedesktop.DBus.Mock";
 
-const busConfig = (socket: string) =>
-  `<!DOCTYPE busconfig PUBLIC "-//freedesktop//DTD D-Bus Bus Configuration 1.0//EN"
+const busConfig = (
+  socket: string,
+) => `<!DOCTYPE busconfig PUBLIC "-//freedesktop//DTD D-Bus Bus Configuration 1.0//EN"
  "http://www.freedesktop.org/standards/dbus/1.0/busconfig.dtd">
 <busconfig>
   <type>system</type>

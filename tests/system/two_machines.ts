@@ -21,18 +21,24 @@ export function inside(place: string): readonly string[] {
 async function connectMachines(): Promise<void> {
   const ip = requireTool("ip");
   await must([ip, "-batch", "-"], [`netns add ${nameOf("node")}`, `netns add ${nameOf("client")}`]);
-  await must([ip, "-n", nameOf("node"), "-batch", "-"], [
-    "link set lo up",
-    `link add eth0 type veth peer name eth0 netns ${nameOf("client")}`,
-    `addr add ${ADDRESS}/24 dev eth0`,
-    "link set eth0 up",
-  ]);
-  await must([ip, "-n", nameOf("client"), "-batch", "-"], [
-    "link set lo up",
-    "addr add 192.0.2.2/24 dev eth0",
-    "link set eth0 up",
-    `route add 10.96.0.0/16 via ${ADDRESS}`,
-  ]);
+  await must(
+    [ip, "-n", nameOf("node"), "-batch", "-"],
+    [
+      "link set lo up",
+      `link add eth0 type veth peer name eth0 netns ${nameOf("client")}`,
+      `addr add ${ADDRESS}/24 dev eth0`,
+      "link set eth0 up",
+    ],
+  );
+  await must(
+    [ip, "-n", nameOf("client"), "-batch", "-"],
+    [
+      "link set lo up",
+      "addr add 192.0.2.2/24 dev eth0",
+      "link set eth0 up",
+      `route add 10.96.0.0/16 via ${ADDRESS}`,
+    ],
+  );
 }
 
 export interface Machines {

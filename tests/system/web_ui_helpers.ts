@@ -8,8 +8,11 @@ import type { BalsaProcess } from "./cluster.ts";
 export const linkOf = ({ printed }: BalsaProcess) => /browser +(https:\S+)/.exec(printed())![1];
 
 /** The names of a Deployment's pods begin with its own. */
-export const deploymentOf = (name: string, replicas: number, container = "image: nginx") =>
-  `apiVersion: apps/v1
+export const deploymentOf = (
+  name: string,
+  replicas: number,
+  container = "image: nginx",
+) => `apiVersion: apps/v1
 kind: Deployment
 metadata: {name: ${name}}
 spec:

@@ -14,11 +14,10 @@ const QUERIES = 400;
 async function start(stack: DisposableStack, count: () => void): Promise<number> {
   const resolver: Pick<Resolver, "resolve"> = { resolve: () => ({ bytes: QUERY, rcode: 0 }) };
   const metrics: Pick<DnsMetrics, "count"> = { count };
-  const { close, port } = await listenDns({ address: HOST, port: 0 }, {
-    resolver: resolver as Resolver,
-    metrics: metrics as DnsMetrics,
-    isOnLink: false,
-  });
+  const { close, port } = await listenDns(
+    { address: HOST, port: 0 },
+    { resolver: resolver as Resolver, metrics: metrics as DnsMetrics, isOnLink: false },
+  );
   stack.defer(close);
   return port;
 }

@@ -99,12 +99,7 @@ Deno.test("a Service has DNS records from its creation until its deletion", asyn
     await until(isKnown);
     assert.deepEqual(await ask(`web.${ZONE}.`, "A", port), ["10.43.0.7"]);
     const [record] = await ask(`_http._tcp.web.${ZONE}.`, "SRV", port) as Deno.SrvRecord[];
-    assert.deepEqual({ ...record }, {
-      priority: 0,
-      weight: 100,
-      port: 80,
-      target: `web.${ZONE}.`,
-    });
+    assert.deepEqual({ ...record }, { priority: 0, weight: 100, port: 80, target: `web.${ZONE}.` });
     assert.deepEqual(await ask("7.0.43.10.in-addr.arpa.", "PTR", port), [`web.${ZONE}.`]);
     await client.delete(services, { namespace: "shop", name: "web" });
     await until(async () => !await isKnown());

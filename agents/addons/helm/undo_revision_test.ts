@@ -72,10 +72,14 @@ const DATA = claim("data");
 const VOLUME = objectOf("v1 PersistentVolume", "disk", {
   spec: { accessModes: ["ReadWriteOnce"], capacity: { storage: "1Gi" }, hostPath: { path: "/d" } },
 });
-const WRITER = job("a", {}, {
-  volumes: [{ name: "v", persistentVolumeClaim: { claimName: "data" } }],
-  imagePullSecrets: [{ name: "login" }],
-});
+const WRITER = job(
+  "a",
+  {},
+  {
+    volumes: [{ name: "v", persistentVolumeClaim: { claimName: "data" } }],
+    imagePullSecrets: [{ name: "login" }],
+  },
+);
 
 for (const part of [DATA, VOLUME, SHOP, definitionOf("Widget", [])]) {
   apiTest(`a ${part.kind} stays, and is listed until the release has it again`, async (api) => {

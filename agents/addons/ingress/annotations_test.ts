@@ -67,10 +67,10 @@ Deno.test("annotations rewrite paths, require logins and set session affinity", 
 
     await make("auth", { "auth-type": "basic", "auth-secret": "users", "auth-realm": "Shop" });
     const refused = await ask(world, "auth", "/");
-    assert.deepEqual([refused.status, refused.headers["www-authenticate"]], [
-      401,
-      'Basic realm="Shop"',
-    ]);
+    assert.deepEqual(
+      [refused.status, refused.headers["www-authenticate"]],
+      [401, 'Basic realm="Shop"'],
+    );
     const login = (pair: string) => ({ headers: { authorization: `Basic ${btoa(pair)}` } });
     const admitted = await ask(world, "auth", "/", login("ann:secret123"));
     assert.equal(admitted.status, 200);

@@ -26,7 +26,8 @@ Deno.test("a Secret with a short RSA key is reported with the length", async () 
   };
   const refs = [{ host: "a.example", namespace: "shop", secret: "web-tls" }];
   const problems = new Certificates().use(refs, () => ({ data }) as unknown as Secret);
-  assert.deepEqual([...problems], [
-    ["shop/web-tls", "has an RSA key of 1024 bits; use 2048 bits or more"],
-  ]);
+  assert.deepEqual(
+    [...problems],
+    [["shop/web-tls", "has an RSA key of 1024 bits; use 2048 bits or more"]],
+  );
 });

@@ -40,11 +40,10 @@ export function corsFields(cors: Cors, request: readonly string[], isAsked: bool
   }
   if (!isAsked) return fields;
   for (
-    const [name, allowed, requested] of [["methods", cors.methods, "method"], [
-      "headers",
-      cors.headers,
-      "headers",
-    ]]
+    const [name, allowed, requested] of [
+      ["methods", cors.methods, "method"],
+      ["headers", cors.headers, "headers"],
+    ]
   ) {
     const value = isRepeated && allowed === "*"
       ? fieldOf(request, `access-control-request-${requested}`)

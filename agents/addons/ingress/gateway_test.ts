@@ -403,10 +403,11 @@ Deno.test("a Gateway with tls.frontend serves only clients with a certificate of
     const body = {
       spec: { tls: { frontend: { default: { validation: { mode: "AllowInsecureFallback" } } } } },
     };
-    await client.patch(GATEWAY_RESOURCES.gateways, { namespace: NAMESPACE, name: "main" }, {
-      type: "application/merge-patch+json",
-      body,
-    });
+    await client.patch(
+      GATEWAY_RESOURCES.gateways,
+      { namespace: NAMESPACE, name: "main" },
+      { type: "application/merge-patch+json", body },
+    );
     await statusOf(client, "gateways", "main", /InsecureFrontendValidationMode=True/);
     assert.match(await ask(stranger), /^HTTP\/1.1 200/);
   });
@@ -611,10 +612,14 @@ Deno.test("a GatewayClass lists its features only once its definition has object
     const setItems = (type: string) => {
       const status = { properties: { supportedFeatures: { items: { type } } } };
       const schema = { openAPIV3Schema: { properties: { status } } };
-      return client.patch(customResourceDefinitions, { name: `gatewayclasses.${GROUP}` }, {
-        type: "application/merge-patch+json",
-        body: { spec: { versions: [{ name: "v1", served: true, schema }] } },
-      });
+      return client.patch(
+        customResourceDefinitions,
+        { name: `gatewayclasses.${GROUP}` },
+        {
+          type: "application/merge-patch+json",
+          body: { spec: { versions: [{ name: "v1", served: true, schema }] } },
+        },
+      );
     };
     const statusOfClass = async () =>
       (await client.get<KubeObject>(GATEWAY_RESOURCES.gatewayclasses, { name: "balsa" })).status;

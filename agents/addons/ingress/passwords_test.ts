@@ -39,10 +39,10 @@ Deno.test("other work runs between the requests that have waited for one passwor
 
 Deno.test("a bcrypt cost that htpasswd can't write is rejected", () => {
   const plan = (cost: number) =>
-    planBasicAuth({ metadata: {}, data: { ann: btoa(`$2y$${cost}$a`) } }, {
-      realm: "",
-      isMap: true,
-    });
+    planBasicAuth(
+      { metadata: {}, data: { ann: btoa(`$2y$${cost}$a`) } },
+      { realm: "", isMap: true },
+    );
   assert.deepEqual([17, 18].map((cost) => "problem" in plan(cost)), [false, true]);
 });
 

@@ -73,16 +73,19 @@ const METHOD = {
 
 Deno.test("gRPC calls stream in both directions over TLS, and end with the backend's status", async () => {
   const server = new Server();
-  server.addService({ talk: METHOD }, {
-    talk(call: ServerDuplexStream<Buffer, Buffer>) {
-      call.on("data", (data: Buffer) => call.write(Buffer.from(`echo ${data}`)));
-      call.on("end", () => {
-        const metadata = new Metadata();
-        metadata.set("x-left", "yes");
-        call.emit("error", { code: status.ABORTED, details: "enough", metadata });
-      });
+  server.addService(
+    { talk: METHOD },
+    {
+      talk(call: ServerDuplexStream<Buffer, Buffer>) {
+        call.on("data", (data: Buffer) => call.write(Buffer.from(`echo ${data}`)));
+        call.on("end", () => {
+          const metadata = new Metadata();
+          metadata.set("x-left", "yes");
+          call.emit("error", { code: status.ABORTED, details: "enough", metadata });
+        });
+      },
     },
-  });
+  );
   const port = await new Promise<number>((resolve, reject) =>
     server.bindAsync(
       `${HOST}:0`,

@@ -90,10 +90,14 @@ export class Reports {
       // Newer statuses arrived: the next run writes them.
       if (pending !== this.#pending) return;
       try {
-        await this.#options.client.patch(resource, { ...place, subresource: "status" }, {
-          type: "application/merge-patch+json",
-          body: { ...annotations && { metadata: { annotations } }, status },
-        });
+        await this.#options.client.patch(
+          resource,
+          { ...place, subresource: "status" },
+          {
+            type: "application/merge-patch+json",
+            body: { ...annotations && { metadata: { annotations } }, status },
+          },
+        );
         pending.delete(key);
       } catch (error) {
         if (!(error instanceof ApiError)) throw error;

@@ -94,10 +94,10 @@ Deno.test("requests are routed by host and path, with the client's address in X-
     // The client's own headers are not forwarded.
     const forged = { "x-forwarded-for": "203.0.113.9", "x_forwarded_for": "203.0.113.9" };
     const seen = JSON.parse((await ask(http, "shop.example", "/", { headers: forged })).body);
-    assert.deepEqual([seen.headers["x-forwarded-for"], seen.headers.x_forwarded_for], [
-      HOST,
-      undefined,
-    ]);
+    assert.deepEqual(
+      [seen.headers["x-forwarded-for"], seen.headers.x_forwarded_for],
+      [HOST, undefined],
+    );
     assert.equal((await ask(http, "other.example", "/")).status, 404);
   });
   await Promise.all([web.close(), api.close()]);
@@ -372,10 +372,14 @@ Deno.test("a status that another controller clears is written again", async () =
     } as KubeObject);
     await clock.advance(1_000);
     assert.deepEqual(await statusOf(), [{ ip: "192.0.2.1" }]);
-    await client.patch(ingresses, { ...place, subresource: "status" }, {
-      type: "application/merge-patch+json",
-      body: { status: { loadBalancer: { ingress: null } } },
-    });
+    await client.patch(
+      ingresses,
+      { ...place, subresource: "status" },
+      {
+        type: "application/merge-patch+json",
+        body: { status: { loadBalancer: { ingress: null } } },
+      },
+    );
     assert.equal(await statusOf(), undefined);
     await clock.advance(11_000);
     assert.deepEqual(await statusOf(), [{ ip: "192.0.2.1" }]);

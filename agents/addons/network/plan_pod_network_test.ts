@@ -52,9 +52,12 @@ Deno.test("the CNI configuration contains the node's ranges, one per IP family",
   const { plugins: [bridge, portmap] } = JSON.parse(
     planPodNetwork([dual], "n1", INTERFACES).cniConfig!,
   );
-  assert.deepEqual(bridge.ipam.ranges, [[{ subnet: "10.42.0.0/24" }], [{
-    subnet: "fd00:42::/64",
-  }]]);
+  assert.deepEqual(bridge.ipam.ranges, [
+    [{ subnet: "10.42.0.0/24" }],
+    [{
+      subnet: "fd00:42::/64",
+    }],
+  ]);
   assert.deepEqual(bridge.ipam.routes, [{ dst: "0.0.0.0/0" }, { dst: "::/0" }]);
   assert.equal(bridge.hairpinMode, true);
   assert.deepEqual(portmap, { type: "portmap", capabilities: { portMappings: true } });

@@ -43,9 +43,12 @@ const plan = (others: readonly Node[], interfaces = linkOf(1500), own = OWN) =>
 
 Deno.test("each node with a key is a peer, and others are reported by name", () => {
   const cases: readonly [string, readonly Node[], readonly string[], RegExp | null][] = [
-    ["IPv4 where both have it", [node(2, ["2001:db8::2", "192.0.2.2"], keyOf("B"))], [
-      "192.0.2.2:51820",
-    ], null],
+    [
+      "IPv4 where both have it",
+      [node(2, ["2001:db8::2", "192.0.2.2"], keyOf("B"))],
+      ["192.0.2.2:51820"],
+      null,
+    ],
     ["IPv6 else", [node(2, ["2001:db8::2"], keyOf("B"))], ["[2001:db8::2]:51820"], null],
     [
       "neighbours too, and nodes elsewhere",
@@ -85,11 +88,11 @@ Deno.test("each node with a key is a peer, and others are reported by name", () 
 });
 
 Deno.test("the MTU of pods is that of the link, less the overhead of WireGuard", () => {
-  const cases = [[1500, "192.0.2.1/24", 1420], [9000, "192.0.2.1/24", 8920], [
-    1460,
-    "192.0.2.1/32",
-    1380,
-  ]] as const;
+  const cases = [
+    [1500, "192.0.2.1/24", 1420],
+    [9000, "192.0.2.1/24", 8920],
+    [1460, "192.0.2.1/32", 1380],
+  ] as const;
   for (const [link, block, mtu] of cases) {
     const { cniConfig, wireguard } = plan([], linkOf(link, block));
     assert.equal(wireguard!.mtu, mtu);

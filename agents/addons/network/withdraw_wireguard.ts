@@ -25,10 +25,11 @@ export async function withdrawWireguard(
   if (problem !== undefined) throw new Error(problem);
   const annotations = { [KEY_ANNOTATION]: null, [ENDPOINT_ANNOTATION]: null };
   try {
-    await client.patch(nodes, { name: nodeName }, {
-      type: "application/merge-patch+json",
-      body: { metadata: { annotations } },
-    });
+    await client.patch(
+      nodes,
+      { name: nodeName },
+      { type: "application/merge-patch+json", body: { metadata: { annotations } } },
+    );
   } catch (error) {
     if (!(error instanceof ApiError) || error.reason !== "NotFound") throw error;
   }

@@ -254,9 +254,12 @@ Deno.test("event: stored once, served as core/v1 and events.k8s.io/v1", () => {
 Deno.test("EndpointSlices and endpoints: table cells shorten long lists", () => {
   const slice = prepared(rows.endpointSlices, {
     addressType: "IPv4",
-    endpoints: [{ addresses: ["1"] }, { addresses: ["2"] }, { addresses: ["3"] }, {
-      addresses: ["4"],
-    }],
+    endpoints: [
+      { addresses: ["1"] },
+      { addresses: ["2"] },
+      { addresses: ["3"] },
+      { addresses: ["4"] },
+    ],
     ports: [{ port: 80 }],
   });
   assert.deepEqual(cellsOf(rows.endpointSlices, slice).slice(1, 4), [

@@ -21,11 +21,13 @@ function merge(target: Json, patch: Json): Json {
   const result: Record<string, Json> = isObject(target) ? { ...target } : {};
   for (const key of Object.keys(patch)) {
     if (patch[key] === null) delete result[key];
-    else {setOwn(
+    else {
+      setOwn(
         result,
         key,
         merge(Object.hasOwn(result, key) ? result[key] : undefined, patch[key]),
-      );}
+      );
+    }
   }
   return result;
 }

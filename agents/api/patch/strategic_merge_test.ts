@@ -77,10 +77,11 @@ Deno.test("strategic merge: list items keep fields that the patch omits, at ever
       containers: [{
         name: "a",
         tty: null,
-        env: [{ name: "Q", value: "3" }, { name: "R", value: "4" }, {
-          name: "P",
-          $patch: "delete",
-        }],
+        env: [
+          { name: "Q", value: "3" },
+          { name: "R", value: "4" },
+          { name: "P", $patch: "delete" },
+        ],
         ports: [{ containerPort: 443 }, { containerPort: 80, name: "web" }],
       }],
     },

@@ -170,10 +170,10 @@ Deno.test("quota: an update is charged for the increase, and unrelated quotas do
     metadata: {},
     spec: { resources: { requests: { storage } } },
   });
-  const one = quota({ "requests.storage": "5Gi", "count/secrets": "1" }, {
-    "requests.storage": "3Gi",
-    "count/secrets": "1",
-  });
+  const one = quota(
+    { "requests.storage": "5Gi", "count/secrets": "1" },
+    { "requests.storage": "3Gi", "count/secrets": "1" },
+  );
   const check = (from: string, to: string) =>
     checkQuotas([{ quota: one, used: one.status.used }], measure, {
       change: { operation: "UPDATE", subresource: "", object: claim(to), old: claim(from) },
@@ -197,10 +197,13 @@ Deno.test("quota: devices count as extended resources, unless their pod is charg
   const annotations = { "resource.kubernetes.io/extended-resource-claim": "true" };
   const made = { annotations, ownerReferences: [owner] };
   const user = (name?: string) =>
-    pod({ requests: { "x.io/gpu": "2" } }, {
-      metadata: { uid: "u" },
-      status: name && { extendedResourceClaimStatus: { resourceClaimName: name } },
-    });
+    pod(
+      { requests: { "x.io/gpu": "2" } },
+      {
+        metadata: { uid: "u" },
+        status: name && { extendedResourceClaimStatus: { resourceClaimName: name } },
+      },
+    );
   const around = (owned: KubeObject, others: readonly KubeObject[] = []): Around => ({
     deviceClass: () => ({ metadata: {}, spec: { extendedResourceName: "x.io/gpu" } }),
     pod: (_namespace, name) => name === "p" ? owned : undefined,

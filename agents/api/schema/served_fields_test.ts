@@ -115,12 +115,10 @@ Deno.test("served fields: each survives the conversion to the other version and 
     if (row.storedAs === undefined) continue;
     const { group, version, plural, fromStored, toStored } = row.storedAs;
     const stored = findResource(group, version, plural)!;
-    const directions = [[row, toStored, stored, fromStored], [
-      stored,
-      fromStored,
-      row,
-      toStored,
-    ]] as const;
+    const directions = [
+      [row, toStored, stored, fromStored],
+      [stored, fromStored, row, toStored],
+    ] as const;
     for (const [from, convert, to, convertBack] of directions) {
       for (const { path, field, isDisabled } of placesOf(from.typeName)) {
         const name = `${from.version} ${plural} ${path.map(({ name }) => name).join(".")}`;

@@ -14,28 +14,41 @@ function filled(row: Resource, parts: Record<string, unknown>): Record<string, u
 /** Objects as written by a user, and as the API server must return them. */
 const CASES: readonly (readonly [name: string, Resource, object: object, whole: object])[] = [
   ["missing rules of a role are null", rows.roles, { metadata: {} }, { metadata: {}, rules: null }],
-  ["an empty list of rules is null", rows.roles, { metadata: {}, rules: [] }, {
-    metadata: {},
-    rules: null,
-  }],
-  ["required lists are empty, not null", rows.csiNodes, { metadata: {} }, {
-    metadata: {},
-    spec: { drivers: [] },
-    status: {},
-  }],
-  ["nested structs are present", rows.replicaSets, {}, {
-    metadata: {},
-    spec: {
-      selector: undefined,
-      template: { metadata: {}, spec: { containers: [] } },
+  [
+    "an empty list of rules is null",
+    rows.roles,
+    { metadata: {}, rules: [] },
+    { metadata: {}, rules: null },
+  ],
+  [
+    "required lists are empty, not null",
+    rows.csiNodes,
+    { metadata: {} },
+    { metadata: {}, spec: { drivers: [] }, status: {} },
+  ],
+  [
+    "nested structs are present",
+    rows.replicaSets,
+    {},
+    {
+      metadata: {},
+      spec: {
+        selector: undefined,
+        template: { metadata: {}, spec: { containers: [] } },
+      },
+      status: { replicas: 0 },
     },
-    status: { replicas: 0 },
-  }],
-  ["required numbers are 0", rows.disruptionBudgets, { metadata: {}, spec: {}, status: {} }, {
-    metadata: {},
-    spec: {},
-    status: { disruptionsAllowed: 0, currentHealthy: 0, desiredHealthy: 0, expectedPods: 0 },
-  }],
+  ],
+  [
+    "required numbers are 0",
+    rows.disruptionBudgets,
+    { metadata: {}, spec: {}, status: {} },
+    {
+      metadata: {},
+      spec: {},
+      status: { disruptionsAllowed: 0, currentHealthy: 0, desiredHealthy: 0, expectedPods: 0 },
+    },
+  ],
   ["missing strings of nodeInfo are empty", rows.nodes, {
     metadata: {},
     status: { nodeInfo: { kubeletVersion: "v1.36.0" }, images: [{ sizeBytes: 1 }] },
@@ -59,28 +72,38 @@ const CASES: readonly (readonly [name: string, Resource, object: object, whole: 
       },
     },
   }],
-  ["missing times of an event are null", rows.events, { metadata: {}, reason: "R" }, {
-    metadata: {},
-    reason: "R",
-    involvedObject: {},
-    source: {},
-    firstTimestamp: null,
-    lastTimestamp: null,
-    eventTime: null,
-    reportingComponent: "",
-    reportingInstance: "",
-  }],
-  ["nested templates are complete", rows.cronJobs, { metadata: {}, spec: { schedule: "@daily" } }, {
-    metadata: {},
-    spec: {
-      schedule: "@daily",
-      jobTemplate: {
-        metadata: {},
-        spec: { template: { metadata: {}, spec: { containers: [] } } },
-      },
+  [
+    "missing times of an event are null",
+    rows.events,
+    { metadata: {}, reason: "R" },
+    {
+      metadata: {},
+      reason: "R",
+      involvedObject: {},
+      source: {},
+      firstTimestamp: null,
+      lastTimestamp: null,
+      eventTime: null,
+      reportingComponent: "",
+      reportingInstance: "",
     },
-    status: {},
-  }],
+  ],
+  [
+    "nested templates are complete",
+    rows.cronJobs,
+    { metadata: {}, spec: { schedule: "@daily" } },
+    {
+      metadata: {},
+      spec: {
+        schedule: "@daily",
+        jobTemplate: {
+          metadata: {},
+          spec: { template: { metadata: {}, spec: { containers: [] } } },
+        },
+      },
+      status: {},
+    },
+  ],
 ];
 
 for (const [name, row, object, whole] of CASES) {

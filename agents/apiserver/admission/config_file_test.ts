@@ -6,8 +6,7 @@ import { parseAdmissionConfig } from "./config_file.ts";
 import { DEFAULT_ADMISSION } from "./settings.ts";
 
 const HEAD = "apiVersion: apiserver.config.k8s.io/v1\nkind: AdmissionConfiguration\n";
-const file = (plugin: string) =>
-  `${HEAD}plugins:\n- name: PodSecurity\n  configuration:
+const file = (plugin: string) => `${HEAD}plugins:\n- name: PodSecurity\n  configuration:
     apiVersion: pod-security.admission.config.k8s.io/v1
     kind: PodSecurityConfiguration
 ${plugin}`;

@@ -214,9 +214,12 @@ apiTest("pod resize: rejects requests beyond the node's capacity", async (api) =
   const containers = [{ ...base.spec.containers[0], resources }];
   await made(api, PODS, { ...base, spec: { ...base.spec, nodeName: "n", containers } });
   const resize = (cpu: string) =>
-    api.ask("PATCH", `${PODS}/p/resize`, {
-      spec: { containers: [{ name: "c", resources: { requests: { cpu } } }] },
-    }, { headers: { "content-type": "application/strategic-merge-patch+json" } });
+    api.ask(
+      "PATCH",
+      `${PODS}/p/resize`,
+      { spec: { containers: [{ name: "c", resources: { requests: { cpu } } }] } },
+      { headers: { "content-type": "application/strategic-merge-patch+json" } },
+    );
   refused(
     await resize("3"),
     "node didn't have enough allocatable resources: cpu, requested: 3000, allocatable: 2000",

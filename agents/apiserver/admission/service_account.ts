@@ -101,10 +101,13 @@ async function waitForAccount(
   name: string,
 ): Promise<KubeObject> {
   const keyPrefix = keyOf({ resource: serviceAccounts, namespace: request.namespace, name });
-  const outcome = cacheOf(deps.watchCache, serviceAccounts).watch({ kind: "state" }, {
-    selection: { keyPrefix, matches: (object) => object.metadata.name === name },
-    wantsBookmarks: false,
-  });
+  const outcome = cacheOf(deps.watchCache, serviceAccounts).watch(
+    { kind: "state" },
+    {
+      selection: { keyPrefix, matches: (object) => object.metadata.name === name },
+      wantsBookmarks: false,
+    },
+  );
   if (outcome.kind === "started") {
     const stopTimer = deps.clock.after(
       deps.waitMillis ?? WAIT_MILLIS,

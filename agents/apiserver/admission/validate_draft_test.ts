@@ -104,11 +104,14 @@ apiTest(
     };
     const url = "/apis/resource.k8s.io/v1/namespaces/default/resourceclaims";
     const causes = causesOf(await api.ask("POST", url, { metadata, spec: { devices } }));
-    assert.deepEqual([...new Set(causes)], [
-      "spec.devices.requests[0] Invalid",
-      "spec.devices.constraints[0].matchAttribute Invalid",
-      "spec.devices.config[0].opaque.driver Required",
-    ]);
+    assert.deepEqual(
+      [...new Set(causes)],
+      [
+        "spec.devices.requests[0] Invalid",
+        "spec.devices.constraints[0].matchAttribute Invalid",
+        "spec.devices.config[0].opaque.driver Required",
+      ],
+    );
   },
 );
 

@@ -154,11 +154,14 @@ function send(
   request: RemoteRequest & Pick<ApiRequest, "body" | "upload">,
   signal?: AbortSignal,
 ): Promise<IncomingMessage> {
-  return sendRequest({
-    ...optionsOf(remote, client, request),
-    // Deno 2.9 never sends a body that is streamed over a connection which served a request before.
-    ...(request.upload === undefined ? {} : { agent: new HttpsAgent() }),
-  }, { body: (outgoing) => sendBody(outgoing, request), signal });
+  return sendRequest(
+    {
+      ...optionsOf(remote, client, request),
+      // Deno 2.9 never sends a body that is streamed over a connection which served a request before.
+      ...(request.upload === undefined ? {} : { agent: new HttpsAgent() }),
+    },
+    { body: (outgoing) => sendBody(outgoing, request), signal },
+  );
 }
 
 /** The user as headers of a trusted proxy. */

@@ -52,15 +52,18 @@ async function withSink(
 ): Promise<void> {
   const hook = await startWebhookServer(() => ({ status: status(), text: "{}" }));
   const clock = new HurriedClock();
-  const sink = new AuditWebhook({
-    endpoint: { server: `${hook.url}/audit`, ca: atob(hook.caBundle) },
-    bufferSize: 10,
-    batchMaxSize: 4,
-    batchMaxWaitMillis: 30_000,
-    throttle: null,
-    initialBackoffMillis: 1000,
-    ...more,
-  }, { clock, log: () => {} });
+  const sink = new AuditWebhook(
+    {
+      endpoint: { server: `${hook.url}/audit`, ca: atob(hook.caBundle) },
+      bufferSize: 10,
+      batchMaxSize: 4,
+      batchMaxWaitMillis: 30_000,
+      throttle: null,
+      initialBackoffMillis: 1000,
+      ...more,
+    },
+    { clock, log: () => {} },
+  );
   const batches = () =>
     hook.seen.map(({ request }) => {
       assert.equal(request.kind, "EventList");
@@ -137,12 +140,15 @@ Deno.test("audit webhook: a status of 2xx delivers a batch, whatever the body is
       });
     });
     await new Promise<void>((resolve) => collector.listen(0, "127.0.0.1", resolve));
-    const sink = new AuditWebhook({
-      endpoint: { server: `http://127.0.0.1:${(collector.address() as Json).port}/` },
-      mode: "blocking-strict",
-      ...{ bufferSize: 10, batchMaxSize: 1, batchMaxWaitMillis: 0, throttle: null },
-      initialBackoffMillis: 1,
-    }, { clock: new HurriedClock(), log: () => {} });
+    const sink = new AuditWebhook(
+      {
+        endpoint: { server: `http://127.0.0.1:${(collector.address() as Json).port}/` },
+        mode: "blocking-strict",
+        ...{ bufferSize: 10, batchMaxSize: 1, batchMaxWaitMillis: 0, throttle: null },
+        initialBackoffMillis: 1,
+      },
+      { clock: new HurriedClock(), log: () => {} },
+    );
     try {
       await sink.write(event(1));
       assert.deepEqual([posts, sink.written, sink.dropped], [1, 1, 0], response.slice(0, 50));

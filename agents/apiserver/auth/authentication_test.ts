@@ -377,11 +377,12 @@ Deno.test("impersonation: needs permission for the user, each group and each ext
         Object.entries(fields).map(([name, value]) => [`impersonate-${name}`, value]),
       );
       const self = "/apis/authentication.k8s.io/v1/selfsubjectreviews";
-      const response = await api.ask("POST", self, {}, {
-        user: eve,
-        headers,
-        fields: Object.entries(headers).flat(),
-      });
+      const response = await api.ask(
+        "POST",
+        self,
+        {},
+        { user: eve, headers, fields: Object.entries(headers).flat() },
+      );
       return response.status === 201 ? response.json.status.userInfo : response.status;
     };
     assert.equal(await act({ user: "bob" }), 403);

@@ -31,14 +31,17 @@ const userOfClaims = (config: OidcConfig, claims: Record<string, unknown>) =>
 providerTest("OIDC: accepts valid ID tokens, rejects others", async (provider) => {
   const said: unknown[] = [];
   const log = (...line: unknown[]) => said.push(line);
-  const source = sourceOf({
-    ...CONFIG,
-    issuerUrl: provider.url,
-    groupsClaim: "groups",
-    groupsPrefix: "oidc:",
-    requiredClaims: { hd: "example.com" },
-    caPem: provider.ca.certificate,
-  }, { nowMillis: () => Date.now(), log });
+  const source = sourceOf(
+    {
+      ...CONFIG,
+      issuerUrl: provider.url,
+      groupsClaim: "groups",
+      groupsPrefix: "oidc:",
+      requiredClaims: { hd: "example.com" },
+      caPem: provider.ca.certificate,
+    },
+    { nowMillis: () => Date.now(), log },
+  );
   const good = { hd: "example.com", groups: ["devs", "ops"], jti: "7" };
   const token = await tokenOf(provider, good);
   const verdict = await source.verify(token);
@@ -79,11 +82,10 @@ providerTest("OIDC: accepts valid ID tokens, rejects others", async (provider) =
 
 providerTest("OIDC: fetches a new signing key with its first token", async (provider) => {
   let now = Date.now();
-  const source = sourceOf({
-    ...CONFIG,
-    issuerUrl: provider.url,
-    caPem: provider.ca.certificate,
-  }, { nowMillis: () => now, log: () => {} });
+  const source = sourceOf(
+    { ...CONFIG, issuerUrl: provider.url, caPem: provider.ca.certificate },
+    { nowMillis: () => now, log: () => {} },
+  );
   const old = await tokenOf(provider);
   assert.equal((await source.verify(old))?.kind, "accepted");
   provider.keys = [OTHER_KEY];
@@ -107,11 +109,10 @@ providerTest("OIDC: works behind a firewall that requires a User-Agent", async (
 providerTest("OIDC: users keep access during an outage of the provider", async (provider) => {
   const realNow = Date.now;
   let laterMillis = 0;
-  const source = sourceOf({
-    ...CONFIG,
-    issuerUrl: provider.url,
-    caPem: provider.ca.certificate,
-  }, { nowMillis: () => realNow() + laterMillis, log: () => {} });
+  const source = sourceOf(
+    { ...CONFIG, issuerUrl: provider.url, caPem: provider.ca.certificate },
+    { nowMillis: () => realNow() + laterMillis, log: () => {} },
+  );
   const lateToken = (key = provider.keys[0]) =>
     tokenOf(provider, { exp: Math.floor((realNow() + laterMillis) / 1000) + 600 }, key);
   assert.equal((await source.verify(await lateToken()))?.kind, "accepted");
@@ -131,10 +132,10 @@ providerTest("OIDC: users keep access during an outage of the provider", async (
 providerTest("OIDC: rejects tokens of untrusted and unknown issuers", async (provider) => {
   const open = (caPem: string | null) => {
     let now = Date.now();
-    const source = sourceOf({ ...CONFIG, issuerUrl: provider.url, caPem }, {
-      nowMillis: () => now,
-      log: () => {},
-    });
+    const source = sourceOf(
+      { ...CONFIG, issuerUrl: provider.url, caPem },
+      { nowMillis: () => now, log: () => {} },
+    );
     return { source, later: () => now += 10_001 };
   };
   const token = await tokenOf(provider);

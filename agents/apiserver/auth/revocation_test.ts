@@ -145,8 +145,11 @@ revocationTest("revocation: a cached token expires on time", async (scene) => {
   const spec = { expirationSeconds: 600 };
   const short = (await create(`${DEFAULT}/serviceaccounts/default/token`, { spec })).status.token;
   known.add("of-webhook");
-  const statuses =
-    async () => [await status("of-webhook"), await status(held), await status(short)];
+  const statuses = async () => [
+    await status("of-webhook"),
+    await status(held),
+    await status(short),
+  ];
   assert.deepEqual(await statuses(), [200, 200, 200]);
   known.clear();
   await ask("DELETE", `${DEFAULT}/secrets/held`);

@@ -4,8 +4,10 @@ import { apiTest } from "../../../tests/fakes/api_server.ts";
 import { settle } from "../../machine/manual_clock.ts";
 
 apiTest("/livez and /readyz fail while reads do, and recover without a request", async (api) => {
-  const health =
-    async () => [(await api.ask("GET", "/livez")).status, (await api.ask("GET", "/readyz")).status];
+  const health = async () => [
+    (await api.ask("GET", "/livez")).status,
+    (await api.ask("GET", "/readyz")).status,
+  ];
   await api.ask("GET", "/api/v1/namespaces");
   api.clock.advance(1_000);
   await settle();

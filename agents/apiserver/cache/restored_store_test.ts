@@ -77,10 +77,11 @@ async function withStore(
 }
 
 const write = (client: Client, name: string, text: string) =>
-  client.patch(configMaps, { namespace: "default", name }, {
-    type: "application/merge-patch+json",
-    body: { data: { text } },
-  });
+  client.patch(
+    configMaps,
+    { namespace: "default", name },
+    { type: "application/merge-patch+json", body: { data: { text } } },
+  );
 
 Deno.test("restored store: reads return the restored state, and watches end with 410", () =>
   withStore(async ({ store, client }) => {

@@ -138,11 +138,14 @@ Deno.test("stored bytes: managed fields are inserted where JSON.stringify has th
     fc.string({ unit: "grapheme" }),
     fc.constantFrom('"fieldsV1":0', "fieldsV1"),
   );
-  const entry = fc.record({
-    manager: text,
-    fieldsV1: text.map((name) => formatFields(parseFields({ [`f:${name}`]: {} })!)),
-    subresource: text,
-  }, { requiredKeys: [] });
+  const entry = fc.record(
+    {
+      manager: text,
+      fieldsV1: text.map((name) => formatFields(parseFields({ [`f:${name}`]: {} })!)),
+      subresource: text,
+    },
+    { requiredKeys: [] },
+  );
   fc.assert(
     fc.property(fc.array(entry), fc.dictionary(text, text), (managedFields, labels) => {
       const metadata = { managedFields, labels };

@@ -203,9 +203,12 @@ apiTest("custom resources: fieldValidation applies to create, update and patch",
   }, merge);
   assert.equal(patched.status, 422, patched.text);
   assert.match(patched.json.message, /unknown field "spec.bad"/);
-  const strategic = await api.ask("PATCH", `${WIDGETS}/w`, {}, {
-    headers: { "content-type": "application/strategic-merge-patch+json" },
-  });
+  const strategic = await api.ask(
+    "PATCH",
+    `${WIDGETS}/w`,
+    {},
+    { headers: { "content-type": "application/strategic-merge-patch+json" } },
+  );
   assert.equal(strategic.status, 415, strategic.text);
 });
 

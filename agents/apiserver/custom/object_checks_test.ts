@@ -127,11 +127,14 @@ Deno.test("custom objects: invalid embedded metadata is rejected, unless it is s
 });
 
 Deno.test("custom objects: rules ignore empty fields in embedded metadata", () => {
-  const template = object({}, {
-    "x-kubernetes-embedded-resource": true,
-    "x-kubernetes-preserve-unknown-fields": true,
-    "x-kubernetes-validations": [{ rule: "self == oldSelf" }],
-  });
+  const template = object(
+    {},
+    {
+      "x-kubernetes-embedded-resource": true,
+      "x-kubernetes-preserve-unknown-fields": true,
+      "x-kubernetes-validations": [{ rule: "self == oldSelf" }],
+    },
+  );
   const checks = new ObjectChecks(object({ spec: object({ template }) }), undefined);
   const made = (metadata: unknown) =>
     widget({ template: { apiVersion: "v1", kind: "Pod", metadata } });

@@ -140,11 +140,10 @@ apiTest(
       "x-kubernetes-list-map-keys": ["id"],
       items: { type: "object", required: ["id"], properties: { id: INTEGER, ...more } },
     });
-    const specs = [{ n: INTEGER, l: item({}) }, {
-      n: INTEGER,
-      added: INTEGER,
-      l: item({ m: MAP }),
-    }];
+    const specs = [
+      { n: INTEGER, l: item({}) },
+      { n: INTEGER, added: INTEGER, l: item({ m: MAP }) },
+    ];
     await define(api, specs, { storage: 1 });
     await apply(api, "git", "v1", { n: 1, l: [{ id: 1 }, { id: 2 }] });
     const spec = { added: 2, l: [{ id: 2, m: { p: 1 } }] };

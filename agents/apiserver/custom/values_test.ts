@@ -29,11 +29,15 @@ const defineWith = (api: RealApi, properties: Json, status: Json = {}) =>
   );
 
 apiTest("custom resources: a status update drops nulls and sets defaults", async (api) => {
-  await defineWith(api, {}, {
-    since: { type: "string", format: "date-time" },
-    list: { type: "array", items: { type: "string" } },
-    phase: { type: "string", default: "Pending" },
-  });
+  await defineWith(
+    api,
+    {},
+    {
+      since: { type: "string", format: "date-time" },
+      list: { type: "array", items: { type: "string" } },
+      phase: { type: "string", default: "Pending" },
+    },
+  );
   const { json: made } = await api.ask("POST", WIDGETS, widget({ size: "small" }));
   const status = { replicas: 2, since: null, list: null };
   const put = await api.ask("PUT", `${WIDGETS}/w/status`, { ...made, status });
@@ -49,9 +53,11 @@ apiTest("custom resources: a status update drops nulls and sets defaults", async
 apiTest("custom resources: a required field without a type can be null", async (api) => {
   const any = { "x-kubernetes-preserve-unknown-fields": true };
   const properties = { source: any, other: any, data: { type: "string" } };
-  await defineWith(api, {}, {
-    result: { type: "object", required: ["source", "data"], properties },
-  });
+  await defineWith(
+    api,
+    {},
+    { result: { type: "object", required: ["source", "data"], properties } },
+  );
   const { json: made } = await api.ask("POST", WIDGETS, widget({ size: "small" }));
   const put = (result: Json) =>
     api.ask("PUT", `${WIDGETS}/w/status`, { ...made, status: { result } });

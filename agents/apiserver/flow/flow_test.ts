@@ -221,9 +221,12 @@ Deno.test("flow control: a request that waits too long gets status 429 with Retr
   const sent = Array.from(
     { length: 60 },
     (_, i) =>
-      api.ask("POST", LEASE_PATH, { metadata: { name: "n1" }, spec: {} }, {
-        user: { ...NODE, uid: String(i) },
-      }),
+      api.ask(
+        "POST",
+        LEASE_PATH,
+        { metadata: { name: "n1" }, spec: {} },
+        { user: { ...NODE, uid: String(i) } },
+      ),
   );
   await settled();
   assert(gate.waiting.length < 60);

@@ -157,12 +157,15 @@ Deno.test("the listeners of balsa ui and of forks log a 401", async () => {
   const reasons: unknown[] = [];
   const log: Log = (_level, _message, fields) => void reasons.push(fields?.reason);
   const sources = [staticTokenSource(() => [{ token: "known", ...ANN }])];
-  const { authenticate } = withBodies({ clock: new HandClock(), log }, {
-    authenticator: new Authenticator({ sources, anonymous: "none", apiAudiences: [] }),
-    isPublic: () => false,
-    isForwarded: () => false,
-    handle: () => assert.fail(),
-  });
+  const { authenticate } = withBodies(
+    { clock: new HandClock(), log },
+    {
+      authenticator: new Authenticator({ sources, anonymous: "none", apiAudiences: [] }),
+      isPublic: () => false,
+      isForwarded: () => false,
+      handle: () => assert.fail(),
+    },
+  );
   const peer = { user: null, isUnverified: false, address: "" };
   const userOf = (token: string) =>
     authenticate({ method: "GET", path: "/api", query: "", header: () => `Bearer ${token}` }, peer);

@@ -21,11 +21,12 @@ apiTest("query: watch=False lists and watch=True watches, also with a name", asy
 apiTest("query: force=False does not force", async (api) => {
   await api.ask("POST", PODS, podNamed("p"));
   const patch = (type: string, force: string, value: string) =>
-    api.ask("PATCH", `${PODS}/p?fieldManager=by-${type}&force=${force}`, {
-      apiVersion: "v1",
-      kind: "Pod",
-      metadata: { labels: { a: value } },
-    }, { headers: { "content-type": `application/${type}` } });
+    api.ask(
+      "PATCH",
+      `${PODS}/p?fieldManager=by-${type}&force=${force}`,
+      { apiVersion: "v1", kind: "Pod", metadata: { labels: { a: value } } },
+      { headers: { "content-type": `application/${type}` } },
+    );
   assert.equal((await patch("merge-patch+json", "False", "b")).status, 200);
   assert.equal((await patch("merge-patch+json", "True", "b")).status, 422);
   assert.equal((await patch("apply-patch+yaml", "False", "c")).status, 409);
@@ -83,8 +84,8 @@ apiTest("query: a watch from a revision that isn't reached in 3 s fails with 504
   await new Promise((resolve) => setTimeout(resolve, 0));
   api.clock.advance(3_000);
   const [{ object }] = await readEvents(await request, 1);
-  assert.deepEqual([object.code, object.details.causes[0].reason], [
-    504,
-    "ResourceVersionTooLarge",
-  ]);
+  assert.deepEqual(
+    [object.code, object.details.causes[0].reason],
+    [504, "ResourceVersionTooLarge"],
+  );
 });

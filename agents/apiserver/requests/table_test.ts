@@ -9,12 +9,10 @@ Deno.test("a row without managedFields does not decode them", () => {
       throw new Error("decoded");
     },
   };
-  const row = tableRow({ metadata }, {
-    resource: configMaps,
-    include: "Metadata",
-    nowMillis: 0,
-    dropsManagers: true,
-  });
+  const row = tableRow(
+    { metadata },
+    { resource: configMaps, include: "Metadata", nowMillis: 0, dropsManagers: true },
+  );
   assert.deepEqual(row.object, {
     kind: "PartialObjectMetadata",
     apiVersion: "meta.k8s.io/v1",

@@ -10,8 +10,11 @@ import type { KubeletPort } from "../interfaces.ts";
 import { parseReadings } from "./parse_readings.ts";
 import { usageBetween, UsageCollector } from "./usage_collector.ts";
 
-const textOf = (atMillis: number, cpuSeconds: number, startSeconds = 1) =>
-  `# TYPE node_cpu_usage_seconds_total counter
+const textOf = (
+  atMillis: number,
+  cpuSeconds: number,
+  startSeconds = 1,
+) => `# TYPE node_cpu_usage_seconds_total counter
 node_cpu_usage_seconds_total ${cpuSeconds * 2} ${atMillis}
 node_memory_working_set_bytes 2.097152e+06 ${atMillis}
 container_cpu_usage_seconds_total{container="main",namespace="default",pod="p"} ${cpuSeconds} ${atMillis}
@@ -100,9 +103,12 @@ async function withPod(run: (api: RealApi) => Promise<void>): Promise<void> {
     bound.spec.nodeName = "n1";
     bound.spec.containers[0].name = "main";
     await api.ask("POST", "/api/v1/namespaces/default/pods", bound);
-    await api.ask("PATCH", "/api/v1/namespaces/default/pods/p/status", {
-      status: { phase: "Running" },
-    }, { headers: { "content-type": "application/merge-patch+json" } });
+    await api.ask(
+      "PATCH",
+      "/api/v1/namespaces/default/pods/p/status",
+      { status: { phase: "Running" } },
+      { headers: { "content-type": "application/merge-patch+json" } },
+    );
     await run(api);
   }, { kubelets });
 }

@@ -27,8 +27,11 @@ apiTest("all kinds: an object is created, read and deleted", async (api) => {
     );
     assert.equal(gone.status, 200, `${row.plural}: ${gone.text}`);
     // Some objects remain until their controllers remove the finalizers.
-    await api.ask("PATCH", url, { metadata: { finalizers: null }, spec: { finalizers: null } }, {
-      headers: { "content-type": "application/merge-patch+json" },
-    });
+    await api.ask(
+      "PATCH",
+      url,
+      { metadata: { finalizers: null }, spec: { finalizers: null } },
+      { headers: { "content-type": "application/merge-patch+json" } },
+    );
   }
 });

@@ -175,9 +175,12 @@ apiTest("watch: objects that enter or leave the selection are added or deleted",
   await makePods(api, ["a1", "b1"]);
   const watch = await api.ask("GET", `${PODS}?watch=1&labelSelector=app%3Da`);
   const label = (name: string, app: string) =>
-    api.ask("PATCH", `${PODS}/${name}`, { metadata: { labels: { app } } }, {
-      headers: { "content-type": "application/merge-patch+json" },
-    });
+    api.ask(
+      "PATCH",
+      `${PODS}/${name}`,
+      { metadata: { labels: { app } } },
+      { headers: { "content-type": "application/merge-patch+json" } },
+    );
   await label("b1", "a");
   await label("a1", "c");
   await label("b1", "a");

@@ -307,9 +307,12 @@ Deno.test("patch: the result is decoded as strictly as a body", async (test) => 
     }
     await test.step("under Warn the field is dropped with a warning", async () => {
       const headers = { "content-type": "application/merge-patch+json" };
-      const response = await api.ask("PATCH", `${url}/web`, { spec: { color: "red" } }, {
-        headers,
-      });
+      const response = await api.ask(
+        "PATCH",
+        `${url}/web`,
+        { spec: { color: "red" } },
+        { headers },
+      );
       assert.equal(response.status, 200, response.text);
       assert.equal(response.json.spec.color, undefined);
       assert.deepEqual(response.response.headers.slice(0, 2), [

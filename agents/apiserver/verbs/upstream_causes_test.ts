@@ -330,10 +330,10 @@ Deno.test("update: can't set deletionTimestamp, but can change generateName", as
       const put = (metadata: Json) =>
         api.ask("PUT", `${place}/m`, { metadata: { name: "m", ...metadata } });
       const marked = await put({ labels, deletionTimestamp: "2026-01-01T00:00:00Z" });
-      assert.deepEqual([marked.status, marked.json.details.causes[0].field], [
-        422,
-        "metadata.deletionTimestamp",
-      ]);
+      assert.deepEqual(
+        [marked.status, marked.json.details.causes[0].field],
+        [422, "metadata.deletionTimestamp"],
+      );
       assert.equal((await put({ deletionGracePeriodSeconds: 0 })).status, 422);
       assert.equal((await put({ generateName: "m-" })).json.metadata.generateName, "m-");
       assert.equal((await put({ generateName: bad })).status, code);
@@ -393,9 +393,9 @@ Deno.test("version: has the emulated and the oldest compatible version", async (
   await withApi(async (api) => {
     const { json } = await api.ask("GET", "/version");
     assert.deepEqual([json.emulationMajor, json.emulationMinor], [json.major, json.minor]);
-    assert.deepEqual([json.minCompatibilityMajor, json.minCompatibilityMinor], [
-      json.major,
-      String(json.minor - 1),
-    ]);
+    assert.deepEqual(
+      [json.minCompatibilityMajor, json.minCompatibilityMinor],
+      [json.major, String(json.minor - 1)],
+    );
   });
 });

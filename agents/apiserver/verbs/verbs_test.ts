@@ -164,9 +164,12 @@ apiTest("delete: respects preconditions and finalizers", async (api) => {
   refused(wrong, 409, /the UID in the precondition \(other\) does not match/);
   const marked = await api.ask("DELETE", `${MAPS}/a`);
   assert.equal(marked.json.metadata.deletionTimestamp, "2026-01-02T03:04:05Z");
-  const freed = await api.ask("PATCH", `${MAPS}/a`, { metadata: { finalizers: null } }, {
-    headers: { "content-type": "application/merge-patch+json" },
-  });
+  const freed = await api.ask(
+    "PATCH",
+    `${MAPS}/a`,
+    { metadata: { finalizers: null } },
+    { headers: { "content-type": "application/merge-patch+json" } },
+  );
   assert.equal(freed.status, 200);
   assert.equal((await api.ask("GET", `${MAPS}/a`)).status, 404);
   await api.ask("POST", MAPS, configMap("b"));
@@ -218,9 +221,12 @@ apiTest("simultaneous patches, a binding and a deletion of one pod all succeed",
   const txn = api.store.txn.bind(api.store);
   api.store.txn = (request) => setImmediate().then(() => txn(request));
   const label = (at: number) =>
-    api.ask("PATCH", `${PODS}/a`, { metadata: { labels: { [`l${at}`]: "" } } }, {
-      headers: { "content-type": "application/merge-patch+json" },
-    });
+    api.ask(
+      "PATCH",
+      `${PODS}/a`,
+      { metadata: { labels: { [`l${at}`]: "" } } },
+      { headers: { "content-type": "application/merge-patch+json" } },
+    );
   const afterPatches = async (from: number, ask: () => Promise<TestResponse>) => {
     const patches = Array.from({ length: 30 }, (_, at) => label(from + at));
     const responses = await Promise.all([...patches, ask()]);
@@ -380,9 +386,12 @@ apiTest("event: updates keep the lease that expires it", async (api) => {
     reason: "R",
     type: "Normal",
   });
-  const patched = await api.ask("PATCH", `${url}/e`, { count: 2 }, {
-    headers: { "content-type": "application/merge-patch+json" },
-  });
+  const patched = await api.ask(
+    "PATCH",
+    `${url}/e`,
+    { count: 2 },
+    { headers: { "content-type": "application/merge-patch+json" } },
+  );
   assert.equal(patched.status, 200, patched.text);
   const key = new TextEncoder().encode("/registry/events/default/e");
   const kept = await api.store.range({ kind: "range", key });

@@ -149,27 +149,39 @@ const CA = { "certificate-authority": "ca.pem" };
 const OTHER_NAME = { "certificate-authority-data": btoa(first.ca), "tls-server-name": "127.0.0.1" };
 
 const cases: readonly (readonly [name: string, cluster: object, user: object, seen: Seen])[] = [
-  ["certificate files next to the kubeconfig", CA, {
-    "client-certificate": "client.pem",
-    "client-key": "./key.pem",
-  }, { authorization: undefined, certificate: "alice", as: {} }],
-  ["one file with key and certificate, as kubelets have", CA, {
-    "client-certificate": "current.pem",
-    "client-key": "current.pem",
-  }, { authorization: undefined, certificate: "alice", as: {} }],
-  ["certificate data", OTHER_NAME, {
-    "client-certificate-data": btoa(first.client.cert),
-    "client-key-data": btoa(first.client.key),
-  }, { authorization: undefined, certificate: "alice", as: {} }],
-  ["a token file", CA, { tokenFile: "token" }, {
-    authorization: "Bearer from-file",
-    certificate: null,
-    as: {},
-  }],
-  ["a user and password", { "insecure-skip-tls-verify": true }, {
-    username: "jörg",
-    password: "a:b",
-  }, { authorization: "Basic asO2cmc6YTpi", certificate: null, as: {} }],
+  [
+    "certificate files next to the kubeconfig",
+    CA,
+    { "client-certificate": "client.pem", "client-key": "./key.pem" },
+    { authorization: undefined, certificate: "alice", as: {} },
+  ],
+  [
+    "one file with key and certificate, as kubelets have",
+    CA,
+    { "client-certificate": "current.pem", "client-key": "current.pem" },
+    { authorization: undefined, certificate: "alice", as: {} },
+  ],
+  [
+    "certificate data",
+    OTHER_NAME,
+    {
+      "client-certificate-data": btoa(first.client.cert),
+      "client-key-data": btoa(first.client.key),
+    },
+    { authorization: undefined, certificate: "alice", as: {} },
+  ],
+  [
+    "a token file",
+    CA,
+    { tokenFile: "token" },
+    { authorization: "Bearer from-file", certificate: null, as: {} },
+  ],
+  [
+    "a user and password",
+    { "insecure-skip-tls-verify": true },
+    { username: "jörg", password: "a:b" },
+    { authorization: "Basic asO2cmc6YTpi", certificate: null, as: {} },
+  ],
   ["impersonation", CA, {
     token: "t",
     as: "jane",

@@ -36,10 +36,10 @@ Deno.test("credentials in files are reloaded, but not while they are incomplete"
   await Promise.all([write("key.pem", second.client.key), write("token", "two")]);
   nowMillis += 60_000;
   const renewed = await source.current();
-  assert.deepEqual([renewed.authorization, renewed.certificate?.trim()], [
-    "Bearer two",
-    second.client.cert,
-  ]);
+  assert.deepEqual(
+    [renewed.authorization, renewed.certificate?.trim()],
+    ["Bearer two", second.client.cert],
+  );
   nowMillis += 60_000;
   assert.equal(await source.current(), renewed, "the same files, the same credentials");
   // A program writes the token in two parts.

@@ -53,10 +53,14 @@ async function actAsKubelet(api: MemoryApi, client: Client, nowMillis: number): 
     } else if (status?.phase !== "Running") {
       const lastTransitionTime = new Date(nowMillis).toISOString();
       const conditions = [{ type: "Ready", status: "True", lastTransitionTime }];
-      await client.patch(pods, { ...place, subresource: "status" }, {
-        type: "application/merge-patch+json",
-        body: { status: { phase: "Running", conditions } },
-      });
+      await client.patch(
+        pods,
+        { ...place, subresource: "status" },
+        {
+          type: "application/merge-patch+json",
+          body: { status: { phase: "Running", conditions } },
+        },
+      );
     }
   }
 }
@@ -108,10 +112,11 @@ Deno.test("sets create no duplicates and leave no pods behind while the API serv
   }
   await pass(15);
   for (const [resource, name] of OWNERS) {
-    await client.patch(resource, { ...metadata, name }, {
-      type: "application/merge-patch+json",
-      body: { spec: { template: template(name, "v2") } },
-    });
+    await client.patch(
+      resource,
+      { ...metadata, name },
+      { type: "application/merge-patch+json", body: { spec: { template: template(name, "v2") } } },
+    );
   }
   await pass(20);
   trouble = 0;
@@ -132,10 +137,11 @@ Deno.test("sets create no duplicates and leave no pods behind while the API serv
   await pass(5);
   const revisions = () => api.all("controllerrevisions").filter(ofAgent).length;
   const before = revisions();
-  await client.patch(daemonSets, { ...metadata, name: "agent" }, {
-    type: "application/merge-patch+json",
-    body: { spec: { minReadySeconds: 1 } },
-  });
+  await client.patch(
+    daemonSets,
+    { ...metadata, name: "agent" },
+    { type: "application/merge-patch+json", body: { spec: { minReadySeconds: 1 } } },
+  );
   await pass(5);
   assert.equal(revisions(), before - 1, "equal revisions are merged once the set is planned");
   for (const [resource, name] of OWNERS) await client.delete(resource, { ...metadata, name });

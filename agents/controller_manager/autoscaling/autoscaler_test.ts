@@ -154,10 +154,12 @@ Deno.test("autoscaler: replicas follow the CPU utilization", () => {
     ["a pending pod does not dampen a decrease", [...many(3, { cpu: 200 }), {
       phase: "Pending",
     }], 2],
-    ["what goes or has failed is left out", [idle, idle, { cpu: 9000, going: true }, {
-      cpu: 9000,
-      phase: "Failed",
-    }], 1],
+    ["what goes or has failed is left out", [
+      idle,
+      idle,
+      { cpu: 9000, going: true },
+      { cpu: 9000, phase: "Failed" },
+    ], 1],
     ["so is what has just started", [idle, idle, { cpu: 9000, age: 10 }], 1],
   ];
   for (const [name, all, expected] of cases) {
@@ -293,10 +295,10 @@ Deno.test("autoscaler: metrics of pods, of an object, and external ones", () => 
     ],
   ];
   for (const [spec, response, expected] of cases) {
-    const { replicas, status } = plan({ metrics: [spec, cpu(50)] }, {
-      pods: all,
-      answers: [response],
-    });
+    const { replicas, status } = plan(
+      { metrics: [spec, cpu(50)] },
+      { pods: all, answers: [response] },
+    );
     assert.equal(replicas, expected, JSON.stringify(spec));
     assert.equal(status?.currentMetrics?.length, 2, "the highest counts, all are told");
   }
@@ -447,9 +449,10 @@ Deno.test("autoscaler: with pod-level requests, a pod's request is its total wit
   const spec = {
     resources: { requests: { cpu: "500m" } },
     overhead: { cpu: "50m" },
-    containers: [{ name: "main", resources: { requests: { cpu: "100m", memory: "2" } } }, {
-      name: "helper",
-    }],
+    containers: [
+      { name: "main", resources: { requests: { cpu: "100m", memory: "2" } } },
+      { name: "helper" },
+    ],
   };
   const request = (resource: string, container?: string) =>
     requestsOf([{ metadata: { name: "p" }, spec } as Pod], { resource, container }).get("p");

@@ -160,14 +160,17 @@ Deno.test("cron job: finished and missing Jobs are reported once, and recorded i
 
 Deno.test("cron job: old Jobs are deleted beyond the limits for successful and failed ones, oldest first", () => {
   const limits = { successfulJobsHistoryLimit: 1, failedJobsHistoryLimit: 0 };
-  const { deleted } = plan({ schedule: "@yearly", ...limits }, {
-    children: [
-      { ended: "Complete", started: "2026-01-01T02:00:00Z" },
-      { ended: "Complete", started: "2026-01-01T01:00:00Z" },
-      { ended: "Failed" },
-      {},
-    ],
-  });
+  const { deleted } = plan(
+    { schedule: "@yearly", ...limits },
+    {
+      children: [
+        { ended: "Complete", started: "2026-01-01T02:00:00Z" },
+        { ended: "Complete", started: "2026-01-01T01:00:00Z" },
+        { ended: "Failed" },
+        {},
+      ],
+    },
+  );
   assert.deepEqual(deleted, ["j1", "j2"]);
 });
 

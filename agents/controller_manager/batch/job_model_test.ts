@@ -114,10 +114,11 @@ class World {
 
   async #report({ metadata: { namespace, name = "" } }: KubeObject, phase: string): Promise<void> {
     if (!this.api.all("pods").some(({ metadata }) => metadata.name === name)) return;
-    await this.#kubelet.patch(pods, { namespace, name, subresource: "status" }, {
-      type: "application/merge-patch+json",
-      body: { status: { phase } },
-    });
+    await this.#kubelet.patch(
+      pods,
+      { namespace, name, subresource: "status" },
+      { type: "application/merge-patch+json", body: { status: { phase } } },
+    );
   }
 
   /** Lets all pods succeed until the job is over. */

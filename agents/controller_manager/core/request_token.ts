@@ -21,14 +21,18 @@ export async function requestToken(
   client: Client,
 ): Promise<string> {
   const { namespace, name } = account;
-  const response = await client.create<KubeObject>(serviceAccounts, {
-    apiVersion: "authentication.k8s.io/v1",
-    kind: "TokenRequest",
-    metadata: { namespace, name },
-    spec: {
-      expirationSeconds: LONGEST_SECONDS,
-      boundObjectRef: { apiVersion: "v1", kind: "Secret", ...secret },
+  const response = await client.create<KubeObject>(
+    serviceAccounts,
+    {
+      apiVersion: "authentication.k8s.io/v1",
+      kind: "TokenRequest",
+      metadata: { namespace, name },
+      spec: {
+        expirationSeconds: LONGEST_SECONDS,
+        boundObjectRef: { apiVersion: "v1", kind: "Secret", ...secret },
+      },
     },
-  }, { subresource: "token", name });
+    { subresource: "token", name },
+  );
   return response.status.token;
 }

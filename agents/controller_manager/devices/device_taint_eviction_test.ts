@@ -65,10 +65,10 @@ const kinds = (actions: readonly Action[]) => actions.map(({ kind }) => kind).jo
 Deno.test("a pod without a toleration is evicted immediately, with the reason", () => {
   const [told, marked, gone] = plan({});
   assert(told.kind === "event" && marked.kind === "update" && gone.kind === "delete");
-  assert.deepEqual([told.reason, told.message], [
-    "DeviceTaintManagerEviction",
-    "Marking for deletion",
-  ]);
+  assert.deepEqual(
+    [told.reason, told.message],
+    ["DeviceTaintManagerEviction", "Marking for deletion"],
+  );
   const [condition] = (marked.object as KubeObject).status.conditions;
   assert.deepEqual(condition, {
     type: "DisruptionTarget",
@@ -97,9 +97,10 @@ Deno.test("pods stay if a taint does not end their use of a device", () => {
       claim: { ...claim(), status: { ...claim().status, reservedFor: [] } },
     }],
     ["a claim that was not made for it", {
-      pod: pod({ resourceClaims: [{ name: "gpu", resourceClaimTemplateName: "t" }] }, {
-        resourceClaimStatuses: [{ name: "gpu", resourceClaimName: "c" }],
-      }),
+      pod: pod(
+        { resourceClaims: [{ name: "gpu", resourceClaimTemplateName: "t" }] },
+        { resourceClaimStatuses: [{ name: "gpu", resourceClaimName: "c" }] },
+      ),
     }],
   ];
   for (const [name, world] of cases) assert.equal(kinds(plan(world)), "", name);
@@ -141,9 +142,10 @@ Deno.test("changes of ResourceSlices and ResourceClaims sync the pods that use t
 });
 
 Deno.test("a pod is evicted from a device that provides its extended resource", () => {
-  const user = pod({ resourceClaims: [] }, {
-    extendedResourceClaimStatus: { resourceClaimName: "c" },
-  });
+  const user = pod(
+    { resourceClaims: [] },
+    { extendedResourceClaimStatus: { resourceClaimName: "c" } },
+  );
   const own = claim([], { ownerReferences: [{ uid: "uid-p", controller: true }] });
   assert.equal(kinds(plan({ pod: user, claim: own })), "event,update,delete");
   assert.equal(kinds(plan({ pod: user })), "", "the claim of another pod");

@@ -60,15 +60,20 @@ Deno.test("aggregated kinds: objects are collected, and hold their namespace dur
 Deno.test("aggregated kinds: an unavailable metrics API holds no namespace", async () => {
   await using world = await KindsWorld.open();
   const service = { namespace: "default", name: "absent" };
-  await world.create(apiServices, "v1beta1.metrics.k8s.io", {}, {
-    spec: {
-      group: "metrics.k8s.io",
-      version: "v1beta1",
-      service,
-      groupPriorityMinimum: 1,
-      versionPriority: 1,
+  await world.create(
+    apiServices,
+    "v1beta1.metrics.k8s.io",
+    {},
+    {
+      spec: {
+        group: "metrics.k8s.io",
+        version: "v1beta1",
+        service,
+        groupPriorityMinimum: 1,
+        versionPriority: 1,
+      },
     },
-  });
+  );
   await world.create(namespaces, "shop");
   await world.client.delete(namespaces, { name: "shop" });
   await world.clock.advance(3_000);
@@ -76,9 +81,10 @@ Deno.test("aggregated kinds: an unavailable metrics API holds no namespace", asy
 });
 
 Deno.test("aggregated kinds: discovery provides verbs and scale; other documents are rejected", () => {
-  const resources = [{ name: "notes", kind: "Note", verbs: ["list", "proxy"] }, {
-    name: "notes/scale",
-  }];
+  const resources = [
+    { name: "notes", kind: "Note", verbs: ["list", "proxy"] },
+    { name: "notes/scale" },
+  ];
   assert.deepEqual(
     discoveredResources(WARDLE, { resources })?.map((it) => [it.verbs, it.scaledAs?.plural]),
     [[["list"], "notes"]],

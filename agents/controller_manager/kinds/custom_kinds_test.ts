@@ -169,13 +169,19 @@ Deno.test("kinds: a budget follows the scale of a custom controller", async () =
 
 Deno.test("kinds: autoscalers and owner references can name a kind in lower case", async () => {
   await using world = await KindsWorld.open();
-  const web = await world.create(deployments, "web", {}, {
-    spec: { selector: { matchLabels: labels }, template: { metadata: { labels }, spec } },
-  });
+  const web = await world.create(
+    deployments,
+    "web",
+    {},
+    { spec: { selector: { matchLabels: labels }, template: { metadata: { labels }, spec } } },
+  );
   const scaleTargetRef = { apiVersion: "apps/v1", kind: "deployment", name: "web" };
-  await world.create(autoscalers, "a", {}, {
-    spec: { scaleTargetRef, minReplicas: 2, maxReplicas: 3 },
-  });
+  await world.create(
+    autoscalers,
+    "a",
+    {},
+    { spec: { scaleTargetRef, minReplicas: 2, maxReplicas: 3 } },
+  );
   await world.create(secrets, "s", ownedBy({ ...web, kind: "deployment" }));
   await world.clock.advance(1_000);
   assert.equal((await world.client.get(deployments, at("web"))).spec.replicas, 2);
@@ -254,9 +260,12 @@ Deno.test("kinds: an autoscaler does not report a rejected change of the scale a
     if (verb === "update" && subresource === "scale") throw badRequest("frozen");
   };
   const scaleTargetRef = { apiVersion: "example.com/v1", kind: "Thing", name: "t" };
-  await world.create(autoscalers, "a", {}, {
-    spec: { scaleTargetRef, minReplicas: 2, maxReplicas: 3 },
-  });
+  await world.create(
+    autoscalers,
+    "a",
+    {},
+    { spec: { scaleTargetRef, minReplicas: 2, maxReplicas: 3 } },
+  );
   await world.clock.advance(1_000);
   const { status } = await world.client.get(autoscalers, at("a"));
   assert.equal(findCondition(status.conditions, "AbleToScale")?.reason, "FailedUpdateScale");

@@ -313,10 +313,14 @@ Deno.test("Services that are spread over zones read the nodes once after a node 
   let reads = 0;
   const get = () => (reads++, {});
   const counted = Object.defineProperty({ metadata: { name: "n2" } }, "status", { get });
-  const view = memoryView(controller, [[services, [spread]], [pods, [pod(1)]], [nodes, [
-    node,
-    counted,
-  ]]]);
+  const view = memoryView(controller, [
+    [services, [spread]],
+    [pods, [pod(1)]],
+    [nodes, [
+      node,
+      counted,
+    ]],
+  ]);
   const input = { view, nowMillis: 0 };
   for (const expected of [1, 2]) {
     for (let i = 0; i < 3; i++) controller.plan(KEY, input);

@@ -44,14 +44,18 @@ Deno.test("each cluster IP has an IPAddress, and unused ones are deleted", () =>
     ["gone", [], [address("10.0.0.1", "s")], ["delete 10.0.0.1"]],
     ["gone, or not there yet", [], [address("10.0.0.1", "s", 5)], ["requeue"]],
     ["somebody else's", [], [address("10.0.0.1", "s", 99, "gateway.example.com")], []],
-    ["a wrong reference", [service("s", "10.0.0.1")], [address("10.0.0.1", "t")], [
-      "ClusterIPNotAllocated",
-      "delete 10.0.0.1",
-      "create 10.0.0.1",
-    ]],
-    ["held twice", [service("s", "10.0.0.1"), service("t", "10.0.0.1")], [
-      address("10.0.0.1", "t"),
-    ], ["ClusterIPAlreadyAllocated"]],
+    [
+      "a wrong reference",
+      [service("s", "10.0.0.1")],
+      [address("10.0.0.1", "t")],
+      ["ClusterIPNotAllocated", "delete 10.0.0.1", "create 10.0.0.1"],
+    ],
+    [
+      "held twice",
+      [service("s", "10.0.0.1"), service("t", "10.0.0.1")],
+      [address("10.0.0.1", "t")],
+      ["ClusterIPAlreadyAllocated"],
+    ],
   ];
   for (const [name, all, addresses, expected] of cases) {
     const view = memoryView(serviceAddressController, [[services, all], [ipAddresses, addresses]]);
@@ -95,9 +99,12 @@ Deno.test("a terminating ServiceCIDR is released unless used addresses would be 
       [used],
       "hold ",
     ],
-    ["within another", [range("r", "10.1.0.0/24", going(60)), range("o", "10.1.0.0/16")], [
-      used,
-    ], "hold "],
+    [
+      "within another",
+      [range("r", "10.1.0.0/24", going(60)), range("o", "10.1.0.0/16")],
+      [used],
+      "hold ",
+    ],
     ["not in use", [range("r", "10.1.0.0/24", going(60))], [address("10.2.0.1", "s")], "hold "],
     ["just now", [range("r", "10.1.0.0/24", going(4))], [], "requeue 6000"],
   ];

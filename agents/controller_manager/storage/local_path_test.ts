@@ -144,10 +144,13 @@ Deno.test("a released local-path volume is deleted after its directory, or with 
 Deno.test("a class can select volumes of the type hostPath", async () => {
   const metadata = { name: "local-path", annotations: { defaultVolumeType: "hostPath" } };
   const { volume: { metadata: { name }, spec } } = await make({ ofClass: { metadata } });
-  assert.deepEqual([spec.hostPath, spec.local], [{
-    path: `/data/volumes/${name}`,
-    type: "DirectoryOrCreate",
-  }, undefined]);
+  assert.deepEqual(
+    [spec.hostPath, spec.local],
+    [{
+      path: `/data/volumes/${name}`,
+      type: "DirectoryOrCreate",
+    }, undefined],
+  );
 });
 
 Deno.test("a bound hostPath volume of this provisioner becomes local, unless hostPath is selected", async () => {

@@ -53,9 +53,10 @@ export function planVolumeExpansion(key: string, { view }: PlanInput): Action[] 
   if (volume?.spec.claimRef?.uid !== claim.metadata.uid) return [];
   const capacity = { storage: requestOf(claim) };
   if (directoryNodeOf(volume!) !== undefined) {
-    return inOrder([patchSpec(persistentVolumes, volume!, { spec: { capacity } })], [
-      patchStatus(persistentVolumeClaims, claim, { capacity }),
-    ]);
+    return inOrder(
+      [patchSpec(persistentVolumes, volume!, { spec: { capacity } })],
+      [patchStatus(persistentVolumeClaims, claim, { capacity })],
+    );
   }
   const replaced = replacedDriverOf(volume!);
   const note = (message: string): Action => (

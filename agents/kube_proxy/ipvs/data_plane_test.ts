@@ -40,8 +40,11 @@ Deno.test("IPVS services are added before the rules, and an endpoint is removed 
   const connections = new Map([["10.0.0.1", 1]]);
   const destinations = () =>
     Promise.resolve(
-      Array.from(connections, ([address, activeConnections]) =>
-        ({ address, port: 8080, activeConnections, inactiveConnections: 0 }) as DestinationState),
+      Array.from(
+        connections,
+        ([address, activeConnections]) =>
+          ({ address, port: 8080, activeConnections, inactiveConnections: 0 }) as DestinationState,
+      ),
     );
   const ipvs = {
     services: () => Promise.resolve([]),
@@ -120,8 +123,10 @@ Deno.test("node ports are served on a new address, even if the kernel rejects th
       ),
     destinations: (service) =>
       Promise.resolve(
-        Array.from(kernel.get((service as { address: string }).address)!, (address) =>
-          ({ address, port: 8080, weight: 1 }) as DestinationState),
+        Array.from(
+          kernel.get((service as { address: string }).address)!,
+          (address) => ({ address, port: 8080, weight: 1 }) as DestinationState,
+        ),
       ),
     change(requests) {
       if (requests.length > 0 && refusals-- > 0) return Promise.reject(new Error("busy"));

@@ -107,10 +107,10 @@ Deno.test("a removed endpoint keeps its TCP connections, and is deleted after th
   kernel.play(servers.change(mapOf(frontend(fewer))));
 
   const [draining, ...others] = servers.draining();
-  assert.deepEqual([draining.destinations, others], [
-    targetsOf(1).map((one) => ({ ...one, weight: 0 })),
-    [],
-  ]);
+  assert.deepEqual(
+    [draining.destinations, others],
+    [targetsOf(1).map((one) => ({ ...one, weight: 0 })), []],
+  );
   kernel.play({ servers: [], destinations: servers.drop(draining), removed: [] });
   assert.deepEqual(weightsAt("TCP 10.96.0.1:80"), { "10.0.0.2": 1 });
   assert.deepEqual(servers.draining(), []);

@@ -106,8 +106,8 @@ table ${ip} ${TABLE} {
   set cluster-ips { type ${address}; }
   set own-endpoints { type ${address} . ${address}; }
 ${formatEndpointMaps(family)}${
-    formatPods(node, family)
-  }  chain refuse { meta l4proto tcp reject with tcp reset; reject; }
+  formatPods(node, family)
+}  chain refuse { meta l4proto tcp reject with tcp reset; reject; }
 ${contents}}
 `;
 }

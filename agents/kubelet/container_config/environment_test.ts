@@ -21,14 +21,19 @@ function resolve(container: object, pod = POD) {
     "configMap/settings": { metadata: {}, data: { A: "1", B: "2" } },
     "secret/keys": { metadata: {}, data: { PASS: btoa("s3cret") } },
   };
-  return resolveEnvironment(pod, { name: "c", ...container }, {
-    lookup: (kind, name) => Promise.resolve(objects[`${kind}/${name}`] ?? null),
-    services: () => Promise.resolve([]),
-    hostIPs: ["192.0.2.1", "2001:db8::1"],
-    podIPs: ["10.0.0.1"],
-    allocatable: { cpu: "4", memory: "8Gi" },
-    volumeFile: (volume, path) => Promise.resolve(volume === "v" && path === "a" ? "A='1'" : null),
-  });
+  return resolveEnvironment(
+    pod,
+    { name: "c", ...container },
+    {
+      lookup: (kind, name) => Promise.resolve(objects[`${kind}/${name}`] ?? null),
+      services: () => Promise.resolve([]),
+      hostIPs: ["192.0.2.1", "2001:db8::1"],
+      podIPs: ["10.0.0.1"],
+      allocatable: { cpu: "4", memory: "8Gi" },
+      volumeFile: (volume, path) =>
+        Promise.resolve(volume === "v" && path === "a" ? "A='1'" : null),
+    },
+  );
 }
 
 const asObject = (pairs: { name: string; value: string }[]) =>

@@ -99,10 +99,11 @@ async function waitingPod() {
       notAfter: formatTime(clock.nowMillis() + 60 * MINUTE),
     };
     const place = placeOf(requests().find((one) => one.status?.conditions === undefined)!);
-    await client.patch(podCertificateRequests, { ...place, subresource: "status" }, {
-      type: "application/merge-patch+json",
-      body: { status },
-    });
+    await client.patch(
+      podCertificateRequests,
+      { ...place, subresource: "status" },
+      { type: "application/merge-patch+json", body: { status } },
+    );
     await clock.advance(100);
   };
   const remove = () => client.delete(podCertificateRequests, placeOf(requests()[0]));

@@ -159,10 +159,11 @@ Deno.test("a volume's affinity is checked with the labels of a driver that has j
   const matchExpressions = [{ key: "zone", operator: "In", values: ["a"] }];
   const spec = { nodeAffinity: { required: { nodeSelectorTerms: [{ matchExpressions }] } } };
   const { client } = machine;
-  await client.patch(resources.persistentVolumes, { name: "disk" }, {
-    type: MERGE,
-    body: { spec },
-  });
+  await client.patch(
+    resources.persistentVolumes,
+    { name: "disk" },
+    { type: MERGE, body: { spec } },
+  );
   const metadata = { labels: { zone: "a" } };
   await client.patch(resources.nodes, { name: "n1" }, { type: MERGE, body: { metadata } });
   await machine.create(WITH_DISK);

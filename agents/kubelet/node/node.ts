@@ -303,10 +303,14 @@ export async function registerNode(client: Client, node: KubeObject): Promise<Ku
     const isStale = old[PROVIDED_ADDRESS] !== undefined &&
       annotations[PROVIDED_ADDRESS] === undefined;
     if (isSubset(annotations, old) && !isStale) return known;
-    return await client.patch(nodes, { name: name! }, {
-      type: "application/merge-patch+json",
-      body: { metadata: { annotations: { [PROVIDED_ADDRESS]: null, ...annotations } } },
-    });
+    return await client.patch(
+      nodes,
+      { name: name! },
+      {
+        type: "application/merge-patch+json",
+        body: { metadata: { annotations: { [PROVIDED_ADDRESS]: null, ...annotations } } },
+      },
+    );
   }
 }
 
@@ -376,11 +380,15 @@ export async function reportNode(
   ) {
     return node;
   }
-  return await client.patch(nodes, { name: identity.name, subresource: "status" }, {
-    type: "application/strategic-merge-patch+json",
-    // Merged by type, a node's second address of a type would take the place of the first.
-    body: { status: { ...status, addresses: [...status.addresses, { $patch: "replace" }] } },
-  });
+  return await client.patch(
+    nodes,
+    { name: identity.name, subresource: "status" },
+    {
+      type: "application/strategic-merge-patch+json",
+      // Merged by type, a node's second address of a type would take the place of the first.
+      body: { status: { ...status, addresses: [...status.addresses, { $patch: "replace" }] } },
+    },
+  );
 }
 
 /** Source: RuntimeHandlers and Features of pkg/kubelet/nodestatus/setters.go (v1.36). */
@@ -403,10 +411,11 @@ export async function renewLease(client: Client, node: KubeObject, nowMillis: nu
   const name = node.metadata.name!;
   const renewTime = formatMicroTime(nowMillis);
   try {
-    await client.patch(leases, { namespace: LEASE_NAMESPACE, name }, {
-      type: "application/merge-patch+json",
-      body: { spec: { renewTime } },
-    });
+    await client.patch(
+      leases,
+      { namespace: LEASE_NAMESPACE, name },
+      { type: "application/merge-patch+json", body: { spec: { renewTime } } },
+    );
   } catch (error) {
     if (!(error instanceof ApiError) || error.reason !== "NotFound") throw error;
     await client.create(leases, {

@@ -135,10 +135,14 @@ export class NodeStatus {
     }
     const text = kept.length === 0 ? null : JSON.stringify(kept.slice(0, MAX_KEPT));
     if (text === (annotations?.[KEPT_DIRECTORIES] ?? null)) return;
-    await this.#config.client.patch(nodes, { name: name! }, {
-      type: "application/merge-patch+json",
-      body: { metadata: { annotations: { [KEPT_DIRECTORIES]: text } } },
-    });
+    await this.#config.client.patch(
+      nodes,
+      { name: name! },
+      {
+        type: "application/merge-patch+json",
+        body: { metadata: { annotations: { [KEPT_DIRECTORIES]: text } } },
+      },
+    );
   }
 
   renewLease(): Promise<void> {

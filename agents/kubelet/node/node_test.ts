@@ -135,10 +135,11 @@ Deno.test("an extended resource that a client adds to a node's capacity becomes 
     });
   await report();
   const set = (capacity: object) =>
-    client.patch(nodes, { name: "worker", subresource: "status" }, {
-      type: "application/merge-patch+json",
-      body: { status: { capacity } },
-    });
+    client.patch(
+      nodes,
+      { name: "worker", subresource: "status" },
+      { type: "application/merge-patch+json", body: { status: { capacity } } },
+    );
   await set({ "example.com/dongle": "3", "kubernetes.io/own": "1" });
   const { status } = await report();
   assert.deepEqual(status.allocatable, {
@@ -227,10 +228,11 @@ Deno.test("a node with an external cloud provider is tainted until the cloud con
   const { metadata } = await registerNode(client, newNode(identity, FACTS));
   assert(!("alpha.kubernetes.io/provided-node-ip" in metadata.annotations!), "chosen no more");
   const addresses = [{ type: "ExternalIP", address: "192.0.2.1" }];
-  await client.patch(nodes, { name: "worker", subresource: "status" }, {
-    type: "application/merge-patch+json",
-    body: { status: { addresses } },
-  });
+  await client.patch(
+    nodes,
+    { name: "worker", subresource: "status" },
+    { type: "application/merge-patch+json", body: { status: { addresses } } },
+  );
   const { status } = await reportNode(client, identity, FACTS, { nowMillis: 0, runtime });
   assert.deepEqual(status.addresses, addresses);
 });

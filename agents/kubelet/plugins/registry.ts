@@ -99,9 +99,11 @@ export class PluginRegistry {
   async #register(path: string, identity: string): Promise<void> {
     const client = new ServiceClient(`unix://${path}`, REGISTRATION);
     try {
-      const info = await client.call<Plugin>("GetInfo", {}, {
-        timeoutMillis: GET_INFO_TIMEOUT_MILLIS,
-      });
+      const info = await client.call<Plugin>(
+        "GetInfo",
+        {},
+        { timeoutMillis: GET_INFO_TIMEOUT_MILLIS },
+      );
       const plugin = { ...info, endpoint: info.endpoint || path };
       const handler = this.#handlers[plugin.type];
       const problem = handler === undefined

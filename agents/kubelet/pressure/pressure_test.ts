@@ -146,11 +146,10 @@ Deno.test("images: at 85 % disk usage, the longest unused are deleted down to 80
   assert.equal(bytesToFree({ capacityBytes: 100, availableBytes: 16 }, DEFAULT_LIMITS.images), 0);
   assert.equal(bytesToFree({ capacityBytes: 100, availableBytes: 15 }, DEFAULT_LIMITS.images), 5);
   const freed = (availableBytes: number, highPercent: number) =>
-    bytesToFree({ capacityBytes: 100, availableBytes }, {
-      highPercent,
-      lowPercent: 90,
-      leastAgeMillis: 0,
-    });
+    bytesToFree(
+      { capacityBytes: 100, availableBytes },
+      { highPercent, lowPercent: 90, leastAgeMillis: 0 },
+    );
   assert.deepEqual([freed(6, 95), freed(4, 95), freed(0, 100)], [0, 6, 0]);
   const seen = new Map([
     ["used", { firstSeenMillis: 0, lastUsedMillis: NOW }],

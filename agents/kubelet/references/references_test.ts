@@ -72,9 +72,11 @@ Deno.test("every reference of a pod is watched", () => {
     initContainers: variable({ secretKeyRef: { name: "b" } }),
     ephemeralContainers: variable({ configMapKeyRef: { name: "f" } }),
     containers: [{ envFrom: [{ secretRef: { name: "c" } }, { configMapRef: { name: "g" } }] }],
-    volumes: [{ secret: { secretName: "d" } }, { configMap: { name: "h" } }, {
-      projected: { sources },
-    }],
+    volumes: [
+      { secret: { secretName: "d" } },
+      { configMap: { name: "h" } },
+      { projected: { sources } },
+    ],
     runtimeClassName: "j",
   }));
   assert.equal(found.map(({ name }) => name).join(""), "abcdefghij");

@@ -165,10 +165,10 @@ Deno.test("/logs/ lists the log directory, and serves no file outside it", async
       (await ask("/logs/")).text,
       /<a href="\.\/pods%20&amp;%20co\/">pods &amp; co\/<\/a>/,
     );
-    assert.deepEqual([(await ask("/logs/syslog")).text, (await ask("/logs/in")).text], [
-      "line\n",
-      "line\n",
-    ]);
+    assert.deepEqual(
+      [(await ask("/logs/syslog")).text, (await ask("/logs/in")).text],
+      ["line\n", "line\n"],
+    );
     assert.equal((await ask("/logs/?query=kubelet")).status, 400);
     const moved = await ask("/logs/pods%20%26%20co");
     assert.deepEqual([moved.status, moved.location], [301, "pods%20%26%20co/"]);

@@ -105,10 +105,10 @@ async function withKubelet(
   const node = {
     metadata: { name: "n1" },
     status: {
-      addresses: [{ type: "Hostname", address: "nowhere.invalid" }, {
-        type: "InternalIP",
-        address: "127.0.0.1",
-      }],
+      addresses: [
+        { type: "Hostname", address: "nowhere.invalid" },
+        { type: "InternalIP", address: "127.0.0.1" },
+      ],
       daemonEndpoints: { kubeletEndpoint: { Port: listener.port } },
     },
   };

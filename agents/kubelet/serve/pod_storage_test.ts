@@ -66,10 +66,13 @@ Deno.test("the summary has a pod's volumes, logs, writable layers and their sum 
     8,
     13,
   ]);
-  assert.deepEqual([volume[2].name, volume[2].pvcRef], ["data", {
-    name: "table",
-    namespace: "default",
-  }]);
+  assert.deepEqual(
+    [volume[2].name, volume[2].pvcRef],
+    ["data", {
+      name: "table",
+      namespace: "default",
+    }],
+  );
   assert(volume[2].capacityBytes > 0);
 });
 

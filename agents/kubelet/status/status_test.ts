@@ -34,26 +34,38 @@ const PHASES: [string, object, Partial<Observed>, string][] = [
     { containers: [run("c"), ended("d", 1)] },
     "Running",
   ],
-  ["one of two failed", { ...two, ...never }, {
-    containers: [ended("c", 0), ended("d", 1)],
-  }, "Failed"],
+  [
+    "one of two failed",
+    { ...two, ...never },
+    { containers: [ended("c", 0), ended("d", 1)] },
+    "Failed",
+  ],
   ["an init container runs", withInit, { containers: [run("i")] }, "Pending"],
   ["an init container failed and is retried", withInit, { containers: [ended("i", 1)] }, "Pending"],
-  ["an init container failed with Never", { ...withInit, ...never }, {
-    containers: [ended("i", 1)],
-  }, "Failed"],
+  [
+    "an init container failed with Never",
+    { ...withInit, ...never },
+    { containers: [ended("i", 1)] },
+    "Failed",
+  ],
   [
     "an init container failed with Never, and a sidecar still runs",
     { initContainers: [...withSidecar.initContainers, ...withInit.initContainers], ...never },
     { containers: [run("s"), ended("i", 1)] },
     "Running",
   ],
-  ["a sidecar still runs", { ...withSidecar, ...never }, {
-    containers: [run("s"), ended("c", 0)],
-  }, "Running"],
-  ["a sidecar was killed after the main containers", { ...withSidecar, ...never }, {
-    containers: [ended("s", 137), ended("c", 0)],
-  }, "Succeeded"],
+  [
+    "a sidecar still runs",
+    { ...withSidecar, ...never },
+    { containers: [run("s"), ended("c", 0)] },
+    "Running",
+  ],
+  [
+    "a sidecar was killed after the main containers",
+    { ...withSidecar, ...never },
+    { containers: [ended("s", 137), ended("c", 0)] },
+    "Succeeded",
+  ],
 ];
 
 for (const [name, spec, observed, phase] of PHASES) {
@@ -135,11 +147,10 @@ Deno.test("a pod whose second init container failed is not Initialized", () => {
   const status = podStatus(subject, observed, newPodMemory(), CONTEXT);
   const conditions = status.conditions as { type: string; status: string; message?: string }[];
   const { status: holds, message } = conditions.find((one) => one.type === "Initialized")!;
-  assert.deepEqual([status.phase, holds, message], [
-    "Failed",
-    "False",
-    "containers with incomplete status: [second]",
-  ]);
+  assert.deepEqual(
+    [status.phase, holds, message],
+    ["Failed", "False", "containers with incomplete status: [second]"],
+  );
 });
 
 Deno.test("a crashing container is waiting in CrashLoopBackOff, with its last state", () => {

@@ -66,16 +66,20 @@ export class ServiceAccountTokens {
   async #request(pod: Pod, { audience, expirationSeconds }: TokenRequest) {
     const { name, namespace, uid } = pod.metadata;
     const account = pod.spec.serviceAccountName ?? "default";
-    const { spec, status } = await this.#client.create<KubeObject>(serviceAccounts, {
-      apiVersion: "authentication.k8s.io/v1",
-      kind: "TokenRequest",
-      metadata: { namespace, name: account },
-      spec: {
-        audiences: audience === undefined ? undefined : [audience],
-        expirationSeconds,
-        boundObjectRef: { apiVersion: "v1", kind: "Pod", name, uid },
+    const { spec, status } = await this.#client.create<KubeObject>(
+      serviceAccounts,
+      {
+        apiVersion: "authentication.k8s.io/v1",
+        kind: "TokenRequest",
+        metadata: { namespace, name: account },
+        spec: {
+          audiences: audience === undefined ? undefined : [audience],
+          expirationSeconds,
+          boundObjectRef: { apiVersion: "v1", kind: "Pod", name, uid },
+        },
       },
-    }, { subresource: "token", name: account });
+      { subresource: "token", name: account },
+    );
     const expiresMillis = Date.parse(status.expirationTimestamp);
     const lifeMillis = (spec.expirationSeconds ?? expirationSeconds) * 1000;
     const dueMillis = Math.min(

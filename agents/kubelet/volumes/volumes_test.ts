@@ -212,10 +212,11 @@ function world(root: string) {
     token: (pod, request) => tokens.get(pod, request),
   };
   const setRoot = (text: string) =>
-    inner.patch(configMaps, { namespace: "default", name: "root" }, {
-      type: "application/merge-patch+json",
-      body: { data: { "ca.crt": text } },
-    });
+    inner.patch(
+      configMaps,
+      { namespace: "default", name: "root" },
+      { type: "application/merge-patch+json", body: { data: { "ca.crt": text } } },
+    );
   return {
     clock,
     client,
@@ -407,10 +408,11 @@ Deno.test("the directory of a claim is kept after its pods, and deleted with its
     assert(await isThere(), "it is bound");
     const status = { status: { phase: "Released" } };
     const type = "application/merge-patch+json";
-    await client.patch(persistentVolumes, { name: "v", subresource: "status" }, {
-      type,
-      body: status,
-    });
+    await client.patch(
+      persistentVolumes,
+      { name: "v", subresource: "status" },
+      { type, body: status },
+    );
     await claims.removeDeleted([pod]);
     assert(await isThere(), "a pod is still here");
     const target = { namespace: "default", name: "data" };
@@ -466,10 +468,11 @@ Deno.test("a restored copy neither uses nor deletes the volume of the original",
     await assert.rejects(setUpVolumes(pod, { ...context, claims }), missing, "without a finalizer");
     await setUpVolumes(pod, context);
     await assert.rejects(setUpVolumes(pod, { ...context, claims }), missing);
-    await client.patch(persistentVolumes, { name: "v", subresource: "status" }, {
-      type: "application/merge-patch+json",
-      body: { status: { phase: "Released" } },
-    });
+    await client.patch(
+      persistentVolumes,
+      { name: "v", subresource: "status" },
+      { type: "application/merge-patch+json", body: { status: { phase: "Released" } } },
+    );
     await client.delete(persistentVolumes, { name: "v" });
     await claims.removeDeleted([]);
     await assert.rejects(client.get(persistentVolumes, { name: "v" }), /not found/);
@@ -508,10 +511,11 @@ Deno.test("a volume without a directory can be deleted, even after a failed writ
     await claimDirectory(client, directory);
     const pod = POD([{ name: "d", persistentVolumeClaim: { claimName: "data" } }]);
     await setUpVolumes(pod, context);
-    await client.patch(persistentVolumes, { name: "v", subresource: "status" }, {
-      type: "application/merge-patch+json",
-      body: { status: { phase: "Released" } },
-    });
+    await client.patch(
+      persistentVolumes,
+      { name: "v", subresource: "status" },
+      { type: "application/merge-patch+json", body: { status: { phase: "Released" } } },
+    );
     await Deno.remove(directory, { recursive: true });
     const claims = new ClaimedVolumes(failing, directory);
     await assert.rejects(
@@ -623,10 +627,10 @@ Deno.test("an ephemeral claim of another owner, or an unbound claim, is rejected
 Deno.test("writable local and CSI volumes are relabelled for SELinux, and host paths never", async () => {
   const { client, context } = world("");
   const sources = { local: { path: "/" }, hostPath: { path: "/" }, csi: { driver: "d" } };
-  const volumes: Volume[] = [{ name: "inline", csi: sources.csi }, {
-    name: "host",
-    hostPath: sources.hostPath,
-  }];
+  const volumes: Volume[] = [
+    { name: "inline", csi: sources.csi },
+    { name: "host", hostPath: sources.hostPath },
+  ];
   for (const [name, source] of Object.entries(sources)) {
     const { metadata: claimRef } = await client.create(persistentVolumeClaims, {
       metadata: { namespace: "default", name },
@@ -686,10 +690,12 @@ Deno.test("an image volume is mounted read-only by the runtime, and pulled accor
 });
 
 Deno.test("runtimes without image volumes are recognised by their version", () => {
-  const known = [["containerd", "1.6.20~ds1"], ["containerd", "v2.0.5"], ["containerd", "2.1.0"], [
-    "cri-o",
-    "1.36.0",
-  ]].map(([name, version]) => mountsImages({ name, version }));
+  const known = [
+    ["containerd", "1.6.20~ds1"],
+    ["containerd", "v2.0.5"],
+    ["containerd", "2.1.0"],
+    ["cri-o", "1.36.0"],
+  ].map(([name, version]) => mountsImages({ name, version }));
   assert.deepEqual(known, [false, false, true, true]);
 });
 

@@ -156,10 +156,16 @@ async function explainWithPolicy(
   }).catch((error: Error) => void problems.push(error.message));
   try {
     const result = policy &&
-      await explainPod(client, target, format, { config: configOf(policy, config), omissions }, {
-        ...{ name: policy.name, isIncluded: true },
-        ...{ hasQueue: policy.queue !== null, isBuiltIn: BUILT_IN_POLICIES.includes(path) },
-      });
+      await explainPod(
+        client,
+        target,
+        format,
+        { config: configOf(policy, config), omissions },
+        {
+          ...{ name: policy.name, isIncluded: true },
+          ...{ hasQueue: policy.queue !== null, isBuiltIn: BUILT_IN_POLICIES.includes(path) },
+        },
+      );
     if (result && problems.length === 0) return result;
     return { kind: "problem", message: `--policy ${path}: ${problems[0]}` };
   } finally {

@@ -166,18 +166,23 @@ export class ForkHost implements Forks {
     const sources = [own, this.#signIn];
     const authenticator = new Authenticator({ sources, anonymous: "none", apiAudiences: [] });
     const subject = { name, fork };
-    const steps = withBodies({ clock: systemClock, log: stderrLog("warn") }, {
-      isPublic: isPage,
-      authenticator,
-      handle: async (request) => {
-        if (isPage(request)) return await servePage(request, this.#signIn);
-        if (!request.path.startsWith(files.ROUTES)) return await fork.handle(request).catch(failed);
-        // Loaded on demand: kubectl needs neither the advice nor the scheduler.
-        const { handleRoute } = await import("./routes.ts");
-        return await handleRoute(request, this, subject).catch(failed);
+    const steps = withBodies(
+      { clock: systemClock, log: stderrLog("warn") },
+      {
+        isPublic: isPage,
+        authenticator,
+        handle: async (request) => {
+          if (isPage(request)) return await servePage(request, this.#signIn);
+          if (!request.path.startsWith(files.ROUTES)) {
+            return await fork.handle(request).catch(failed);
+          }
+          // Loaded on demand: kubectl needs neither the advice nor the scheduler.
+          const { handleRoute } = await import("./routes.ts");
+          return await handleRoute(request, this, subject).catch(failed);
+        },
+        isForwarded: () => false,
       },
-      isForwarded: () => false,
-    });
+    );
     return withSessions({ signIn: this.#signIn, clock: systemClock }, steps);
   }
 }

@@ -28,12 +28,10 @@ Deno.test("jobs that end get distributions and a timeline", async () => {
   assert.deepEqual(waiting.slice(0, 2), [{ x: 1, y: 25 }, { x: 100, y: 26 }]);
   assert.deepEqual(result.jobs!.timeline!.bars[1], [0, 1, 100, 200, 100, "<p1>"]);
   const charts = drawCharts([result, { ...result, policy: "failed", problem: "it threw" }]);
-  assert.deepEqual([...charts.keys()], [
-    "cdf_completion",
-    "cdf_waiting",
-    "cdf_slowdown",
-    "timeline_first-fit",
-  ]);
+  assert.deepEqual(
+    [...charts.keys()],
+    ["cdf_completion", "cdf_waiting", "cdf_slowdown", "timeline_first-fit"],
+  );
   assert.equal(charts.get("timeline_first-fit")!.match(/<title>&lt;p\d&gt;</g)!.length, 4);
   assert.doesNotMatch([...charts.values()].join(), /NaN|Infinity|undefined|failed/);
 });

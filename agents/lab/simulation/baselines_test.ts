@@ -79,11 +79,15 @@ Deno.test("drf: the example of the paper gives three tasks to A and two to B", (
 
 Deno.test("tiresias: a job yields after 3,200 GPU seconds, and each level goes by arrival", () => {
   const job = { gpus: 8, seconds: 1000, estimate: Infinity };
-  const { history } = record(baseline("tiresias"), [nodeOf("n", 8, 8)], [
-    { ...job, name: "a", at: 0 },
-    { ...job, name: "b", at: 100 },
-    { ...job, name: "c", at: 900, seconds: 50 },
-  ]);
+  const { history } = record(
+    baseline("tiresias"),
+    [nodeOf("n", 8, 8)],
+    [
+      { ...job, name: "a", at: 0 },
+      { ...job, name: "b", at: 100 },
+      { ...job, name: "c", at: 900, seconds: 50 },
+    ],
+  );
   assert.deepEqual(history, {
     a: ["0 n", "400 -", "800 n", "900 -", "950 n", "1450 end"],
     b: ["400 n", "800 -", "1450 n", "2050 end"],

@@ -219,8 +219,12 @@ Deno.test("energy is shown only for known models of GPUs", async () => {
 });
 
 Deno.test("objects of manifests have their effect in a cluster, or are rejected", async () => {
-  const jobOf = (metadata: string, spec: string, duration = "", pod = "") =>
-    `{apiVersion: batch/v1, kind: Job, metadata: {${metadata}}, spec: {${spec} template: {
+  const jobOf = (
+    metadata: string,
+    spec: string,
+    duration = "",
+    pod = "",
+  ) => `{apiVersion: batch/v1, kind: Job, metadata: {${metadata}}, spec: {${spec} template: {
       metadata: {annotations: {${duration && `balsa.dev/duration: ${duration}`}}},
       spec: {${pod} containers: [{name: c, resources: {requests: {cpu: "4"}}}]}}}}`;
   const simulate = async (...objects: string[]) => {
@@ -403,11 +407,10 @@ Deno.test("an elastic job runs with its requested size, unless a policy resizes 
   assert.equal(grown.makespan_seconds, 100 + 30 + 900 / 4);
   assert.deepEqual([rejecting.rejected_jobs, rejecting.unfinished_jobs], [1, undefined]);
   for (const run of rigid) {
-    assert.deepEqual([
-      run.job_completion_mean_seconds,
-      run.completion_mean_seconds,
-      run.unschedulable_pods,
-    ], [550, 400, 0]);
+    assert.deepEqual(
+      [run.job_completion_mean_seconds, run.completion_mean_seconds, run.unschedulable_pods],
+      [550, 400, 0],
+    );
   }
 });
 
@@ -421,13 +424,10 @@ Deno.test("an elastic job can request more pods than fit, if its least number do
 });
 
 Deno.test("pods that ran before a recording count in no waiting or completion time", async () => {
-  const trace = await ownWorkload(["sn,cpu_milli", "n,3000"], [
-    "name,creation_time,deletion_time",
-    "old-1,0,100",
-    "old-2,0,100",
-    "a,1,11",
-    "b,1,11",
-  ]);
+  const trace = await ownWorkload(
+    ["sn,cpu_milli", "n,3000"],
+    ["name,creation_time,deletion_time", "old-1,0,100", "old-2,0,100", "a,1,11", "b,1,11"],
+  );
   const pods = trace.pods.map((pod, at) => at < 2 ? { ...pod, firstNode: "n" } : pod);
   const metrics = metricsOf(await simulateTrace({ ...trace, pods, isRecorded: true }, "default"));
   const { waiting_mean_seconds: waiting, job_waiting_mean_seconds: ofJobs } = metrics;

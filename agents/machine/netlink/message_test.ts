@@ -41,12 +41,19 @@ Deno.test("the bytes of one message match the kernel's header file", () => {
   writer.attribute(1, () => writer.u16(80, false));
   writer.close(outer);
   writer.end();
-  assert.deepEqual([...writer.finish()], [
-    ...[40, 0, 0, 0, 0x0c, 0x0a, 0x01, 0x04, 7, 0, 0, 0, 0, 0, 0, 0],
-    ...[2, 0, 0, 0],
-    ...[7, 0, 1, 0, 0x61, 0x62, 0, 0],
-    ...[12, 0, 3, 0x80, 6, 0, 1, 0, 0, 80, 0, 0],
-  ]);
+  assert.deepEqual(
+    [...writer.finish()],
+    [...[40, 0, 0, 0, 0x0c, 0x0a, 0x01, 0x04, 7, 0, 0, 0, 0, 0, 0, 0], ...[2, 0, 0, 0], ...[
+      7,
+      0,
+      1,
+      0,
+      0x61,
+      0x62,
+      0,
+      0,
+    ], ...[12, 0, 3, 0x80, 6, 0, 1, 0, 0, 80, 0, 0]],
+  );
 });
 
 Deno.test("truncated messages are rejected, text ends at its null byte", () => {

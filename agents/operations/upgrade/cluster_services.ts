@@ -59,10 +59,14 @@ export class ClusterServices {
     if (!existsSync(key)) {
       throw new StartupError(`${dataDir} has no key of the cluster's CA`, "run this on a server");
     }
-    const cluster = new ClusterServices({ ...options, timeoutMillis: REQUEST_MILLIS }, {
-      key: await Deno.readTextFile(key),
-      chain: existsSync(chain) ? await Deno.readTextFile(chain) : "",
-    }, skipped);
+    const cluster = new ClusterServices(
+      { ...options, timeoutMillis: REQUEST_MILLIS },
+      {
+        key: await Deno.readTextFile(key),
+        chain: existsSync(chain) ? await Deno.readTextFile(chain) : "",
+      },
+      skipped,
+    );
     const { items } = await cluster.client.list<EndpointSlice>(endpointSlices, SERVER_SLICES);
     cluster.#urls = serverUrls(items);
     cluster.#members = (await knownMembers(dataDir)).map(({ name }) => name);

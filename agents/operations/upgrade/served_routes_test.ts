@@ -27,10 +27,10 @@ const route = ({ controllerName = CONTROLLER, resolved = "True", weight = 1 } = 
   status: {
     parents: [{
       controllerName,
-      conditions: [{ type: "Accepted", status: "True" }, {
-        type: "ResolvedRefs",
-        status: resolved,
-      }],
+      conditions: [
+        { type: "Accepted", status: "True" },
+        { type: "ResolvedRefs", status: resolved },
+      ],
     }],
   },
 });

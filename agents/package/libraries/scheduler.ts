@@ -17,19 +17,22 @@ export * from "../../../scheduler/mod.ts";
 
 const { DEFAULT_CPU_MILLI, DEFAULT_MEMORY_BYTES } = core;
 const TAINT = { key: "", value: "", effect: "" };
-const SPEC = like({ ...core.EMPTY_SPEC, tolerations: [{ ...TAINT, operator: "" }] }, {
-  nodeSelector: nullable(object()),
-  requiredNodeTerms: nullable(listOf(object())),
-});
+const SPEC = like(
+  { ...core.EMPTY_SPEC, tolerations: [{ ...TAINT, operator: "" }] },
+  { nodeSelector: nullable(object()), requiredNodeTerms: nullable(listOf(object())) },
+);
 const NODE = like({ ...core.EMPTY_NODE, taints: [TAINT] });
-const PROFILE = object({}, {
-  schedulerName: string,
-  filters: listOf(string),
-  scores: listOf(object({ name: string, weight: number })),
-  preemption: boolean,
-  args: object(),
-  ties: oneOf("random", "first"),
-});
+const PROFILE = object(
+  {},
+  {
+    schedulerName: string,
+    filters: listOf(string),
+    scores: listOf(object({ name: string, weight: number })),
+    preemption: boolean,
+    args: object(),
+    ties: oneOf("random", "first"),
+  },
+);
 const POD = like({ ...core.EMPTY_POD, uid: "", name: "", template: { id: 0, spec: {} } });
 
 /**

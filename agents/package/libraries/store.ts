@@ -34,9 +34,10 @@ function union(member: string, cases: Readonly<Record<string, Check>>): Check {
 }
 
 const comparing = (value: Check) =>
-  object({ ...KEY, value, result: oneOf("equal", "greater", "less", "notEqual") }, {
-    rangeEnd: bytes,
-  });
+  object(
+    { ...KEY, value, result: oneOf("equal", "greater", "less", "notEqual") },
+    { rangeEnd: bytes },
+  );
 const COMPARE = union("target", {
   ...{ version: comparing(number), create: comparing(number), mod: comparing(number) },
   ...{ value: comparing(bytes), lease: comparing(bigint) },

@@ -67,13 +67,11 @@ export async function redirectDnsAddress(address?: string): Promise<void> {
 }
 
 async function translateTo({ address, port }: ServerAddress): Promise<void> {
-  const chains = ["prerouting", "output"].map((hook) =>
-    `  chain ${hook} {
+  const chains = ["prerouting", "output"].map((hook) => `  chain ${hook} {
     type nat hook ${hook} priority ${PRIORITY};
     ip daddr ${POD_DNS_ADDRESS} udp dport ${DNS_PORT} dnat to ${address}:${port}
     ip daddr ${POD_DNS_ADDRESS} tcp dport ${DNS_PORT} dnat to ${address}:${port}
-  }\n`
-  );
+  }\n`);
   await nftRunner()(`${NO_TABLE}table ${DNS_TABLE} {\n${chains.join("")}}\n`);
   // A socket that keeps sending would keep its earlier translation, or the lack of one.
   const table = conntrackTable();

@@ -27,10 +27,10 @@ export async function servingPair(
   names: readonly string[],
 ): Promise<PemPair> {
   if (tlsCertFile !== null && tlsPrivateKeyFile !== null) {
-    return readPair(["--tls-cert-file", tlsCertFile], [
-      "--tls-private-key-file",
-      tlsPrivateKeyFile,
-    ]);
+    return readPair(
+      ["--tls-cert-file", tlsCertFile],
+      ["--tls-private-key-file", tlsPrivateKeyFile],
+    );
   }
   const nowMillis = Date.now();
   const lifetimeMillis = LIFETIME_MILLIS;

@@ -80,11 +80,14 @@ Deno.test("modes are converted to authorizers in the same order", () =>
       authorizedTtlMillis: 1,
       unauthorizedTtlMillis: 2,
     } as const;
-    const rows = await readAuthorizers({
-      tokens: null,
-      audit: null,
-      authorization: { kind: "modes", modes: ["Webhook", "Node", "RBAC"], webhook },
-    }, { every: () => () => {}, log: () => {}, counters: new ReloadCounters() });
+    const rows = await readAuthorizers(
+      {
+        tokens: null,
+        audit: null,
+        authorization: { kind: "modes", modes: ["Webhook", "Node", "RBAC"], webhook },
+      },
+      { every: () => () => {}, log: () => {}, counters: new ReloadCounters() },
+    );
     assert(!("onReload" in rows));
     assert.deepEqual(rows.map(({ type }) => type), ["Webhook", "Node", "RBAC"]);
     const [first] = rows;

@@ -33,8 +33,10 @@ export function openProxyPorts(
     proxy.metrics.answered(path, response.status);
     return response;
   };
-  const lines =
-    () => [...processMetrics({ name: "kube-proxy", leads: null }), ...proxy.metricLines()];
+  const lines = () => [
+    ...processMetrics({ name: "kube-proxy", leads: null }),
+    ...proxy.metricLines(),
+  ];
   const serve = (at: Binding | null, routes: Parameters<typeof fetchHandlerOf>[0]) =>
     at === null ? [] : [servePort({ hostname: at.address, port: at.port }, fetchHandlerOf(routes))];
   return [

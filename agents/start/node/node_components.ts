@@ -55,8 +55,10 @@ async function startKubelet({ limits }: NodeSettings, node: StartingNode): Promi
     limits,
     ...directories,
     client: clientOf("kubelet"),
-    metrics:
-      async () => [...await node.metrics?.() ?? [], ...await node.traffic?.feed.metrics() ?? []],
+    metrics: async () => [
+      ...await node.metrics?.() ?? [],
+      ...await node.traffic?.feed.metrics() ?? [],
+    ],
     cgroups: await startPodCgroups(node.cgroups, node),
     // After the cgroups of pods: they might be the machine's first with the memory controller.
     memoryControl: await readMemoryControl(node.cgroups, node.log),

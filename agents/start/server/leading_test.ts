@@ -18,10 +18,11 @@ Deno.test("a lost lease is logged before the work stops; a resignation is not", 
     },
   );
   await clock.advance(500);
-  await client.patch(leases, { namespace: "kube-system", name }, {
-    type: "application/merge-patch+json",
-    body: { spec: { holderIdentity: "b" } },
-  });
+  await client.patch(
+    leases,
+    { namespace: "kube-system", name },
+    { type: "application/merge-patch+json", body: { spec: { holderIdentity: "b" } } },
+  );
   await clock.advance(60_000);
   await stop();
   assert.match(lines.join(), /^start,kube-scheduler stops here, .* in time,stop,start,stop$/);

@@ -10,9 +10,10 @@ export async function forgetServer(client: Client, nodeName: string): Promise<vo
   const fieldSelector = `spec.nodeName=${nodeName}`;
   const { items } = await client.list<KubeObject>(pods, { namespace, fieldSelector });
   for (const { metadata: { name = "", uid = "" } } of items.filter(isServerPod)) {
-    await client.delete(pods, { namespace, name }, {
-      gracePeriodSeconds: 0,
-      preconditions: { uid },
-    });
+    await client.delete(
+      pods,
+      { namespace, name },
+      { gracePeriodSeconds: 0, preconditions: { uid } },
+    );
   }
 }

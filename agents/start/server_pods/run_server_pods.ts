@@ -143,15 +143,20 @@ async function perform(client: Client, action: ServerPodAction): Promise<void> {
       await client.create(pods, action.pod);
       return;
     case "remove":
-      await client.delete(pods, { name, namespace }, {
-        gracePeriodSeconds: 0,
-        preconditions: { uid: uid! },
-      });
+      await client.delete(
+        pods,
+        { name, namespace },
+        { gracePeriodSeconds: 0, preconditions: { uid: uid! } },
+      );
       return;
     case "report":
-      await client.patch(pods, { name, namespace, subresource: "status" }, {
-        type: "application/merge-patch+json",
-        body: { metadata: { uid }, status: action.status },
-      });
+      await client.patch(
+        pods,
+        { name, namespace, subresource: "status" },
+        {
+          type: "application/merge-patch+json",
+          body: { metadata: { uid }, status: action.status },
+        },
+      );
   }
 }

@@ -91,12 +91,10 @@ Deno.test("pods are created with the node and after a deletion, without further 
   const api = new MemoryApi(clock);
   const client = api.client();
   const log = (_: string, message: string) => assert.fail(message);
-  const stop = runServerPods({
-    components: ["etcd", "kube-apiserver"],
-    facts: FACTS,
-    isFit: () => true,
-    nodeName: "n",
-  }, { client, clock, log });
+  const stop = runServerPods(
+    { components: ["etcd", "kube-apiserver"], facts: FACTS, isFit: () => true, nodeName: "n" },
+    { client, clock, log },
+  );
   const phases = async () => {
     await clock.advance(1_000);
     const { items } = await client.list<KubeObject>(pods);

@@ -30,9 +30,8 @@ export default function srtf(): QueuePolicy {
         if (cluster.start(job)) continue;
         behind ??= runningBehind(cluster, job);
         // For later jobs, the list only shrinks.
-        behind.length = behind.findLastIndex((it) =>
-          isBehind(it, job.priority, job.remainingMillis)
-        ) + 1;
+        behind.length =
+          behind.findLastIndex((it) => isBehind(it, job.priority, job.remainingMillis)) + 1;
         if (behind.length === 0) return void cluster.startFitting();
         const victims = cluster.victims(job, behind);
         if (victims === null) continue;

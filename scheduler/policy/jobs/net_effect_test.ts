@@ -54,10 +54,10 @@ Deno.test("a job that returns to its node keeps its work, its GPUs and its budge
   assert.deepEqual(call((it) => [it.evict(a), it.start(b), it.start(a)]), ["start b -0 +1"]);
   assert.deepEqual([a.doneMillis, a.startMillis, a.gpus, b.gpus], [1000, 1000, [[0]], [[1]]]);
   call((it) =>
-    assert.deepEqual([it.node("n1").freeGpuMilli, it.running().map(({ name }) => name)], [
-      [0, 500],
-      ["a", "b"],
-    ])
+    assert.deepEqual(
+      [it.node("n1").freeGpuMilli, it.running().map(({ name }) => name)],
+      [[0, 500], ["a", "b"]],
+    )
   );
   assert.deepEqual(call((it) => it.evict(a)), ["evict a -1 +0"]);
 });

@@ -207,9 +207,9 @@ Deno.test("Deno: a worker that can't open files ends the process", async () => {
 Deno.test("Deno: import() reads its file at the start, except with the flag for lazy imports", async () => {
   const program = `await Deno.permissions.revoke({ name: "read" });
     return import("${new URL(
-    "./obey_signal.ts",
-    import.meta.url,
-  )}").then(() => "early", () => "late");`;
+      "./obey_signal.ts",
+      import.meta.url,
+    )}").then(() => "early", () => "late");`;
   assert.equal((await run(program)).printed, "early");
   assert.equal((await run(program, "--unstable-lazy-dynamic-imports")).printed, "late");
 });

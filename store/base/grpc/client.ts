@@ -132,11 +132,15 @@ export class GrpcChannel {
       this.#client.ended();
       events.onEnd(end);
     };
-    return new OpenCall(stream, { ...events, onEnd }, {
-      maxMessageBytes: this.#options.maxMessageBytes ?? 1024 ** 3,
-      timeoutMillis: options.timeoutMillis,
-      timeouts: this.#timeouts,
-    });
+    return new OpenCall(
+      stream,
+      { ...events, onEnd },
+      {
+        maxMessageBytes: this.#options.maxMessageBytes ?? 1024 ** 3,
+        timeoutMillis: options.timeoutMillis,
+        timeouts: this.#timeouts,
+      },
+    );
   }
 
   /** Closes once the calls in progress have ended. */

@@ -12,12 +12,15 @@ function parse(payloads: readonly Uint8Array[], readBytes: number) {
   const parts = [CLIENT_PREFACE, ...frames];
   const input = joinBytes(parts, parts.reduce((sum, { length }) => sum + length, 0));
   const found: (Uint8Array | string)[] = [];
-  const parser = new FrameParser({
-    onFrame: (bytes, { start, end }) => found.push(bytes.slice(start, end)),
-    onBadPreface: () => found.push("bad preface"),
-    onOversized: () => found.push("oversized"),
-    stopped: () => typeof found.at(-1) === "string",
-  }, { expectPreface: true });
+  const parser = new FrameParser(
+    {
+      onFrame: (bytes, { start, end }) => found.push(bytes.slice(start, end)),
+      onBadPreface: () => found.push("bad preface"),
+      onOversized: () => found.push("oversized"),
+      stopped: () => typeof found.at(-1) === "string",
+    },
+    { expectPreface: true },
+  );
   for (let at = 0; at < input.length; at += readBytes) {
     const read = input.subarray(at, at + readBytes);
     parser.receive(read);

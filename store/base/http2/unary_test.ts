@@ -133,10 +133,11 @@ Deno.test("a body in several frames, or one that the handler declines, uses an o
     head(out, 5, true);
   });
   assert.deepEqual(server.taken, []);
-  assert.deepEqual(server.opened.map(({ id, body }) => [id, body]), [[1, "bc"], [3, "other"], [
-    5,
-    "",
-  ]]);
+  assert.deepEqual(server.opened.map(({ id, body }) => [id, body]), [
+    [1, "bc"],
+    [3, "other"],
+    [5, ""],
+  ]);
   assert.deepEqual(said, [...answered(1), ...answered(3), ...answered(5)]);
 });
 

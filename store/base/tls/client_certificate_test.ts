@@ -17,12 +17,10 @@ Deno.test("a client and a server accept each other if their CAs have signed each
   });
   await once(server.listen(0, "127.0.0.1"), "listening");
   const { port } = server.address() as AddressInfo;
-  const socket = connectTls({ host: "127.0.0.1", port }, {
-    ca,
-    cert,
-    key,
-    serverName: SERVER_NAME,
-  });
+  const socket = connectTls(
+    { host: "127.0.0.1", port },
+    { ca, cert, key, serverName: SERVER_NAME },
+  );
   assert.equal((await Array.fromAsync(socket)).join(""), "verified");
   await once(server.close(), "close");
 });

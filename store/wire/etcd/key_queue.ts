@@ -69,9 +69,11 @@ export class KeyQueue {
   ): Promise<{ readonly place: Place; readonly value: Uint8Array }> {
     const id = lease === 0n ? await this.#grant() : lease;
     const key = joinBytes([name, encoder.encode(`/${id.toString(16)}`)]);
-    const found = await this.ifCreated({ key, createRevision: 0, lease: id }, [
-      { kind: "put", key, value, lease: id },
-    ], [{ kind: "range", key }]);
+    const found = await this.ifCreated(
+      { key, createRevision: 0, lease: id },
+      [{ kind: "put", key, value, lease: id }],
+      [{ kind: "range", key }],
+    );
     const [response] = found.responses;
     const held = response.kind === "range" ? response.kvs[0] : undefined;
     const createRevision = held?.createRevision ?? found.revision;

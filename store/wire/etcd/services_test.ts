@@ -98,10 +98,11 @@ class Bench {
 
   watch(onEnd: (end: CallEnd) => void = () => {}) {
     const heard: WatchResponse[] = [];
-    const call = this.channel.stream("/etcdserverpb.Watch/Watch", {
-      onMessage: (message) => void heard.push(decodeWatchResponse(message.slice())!),
-      onEnd,
-    }, { metadata: this.metadata });
+    const call = this.channel.stream(
+      "/etcdserverpb.Watch/Watch",
+      { onMessage: (message) => void heard.push(decodeWatchResponse(message.slice())!), onEnd },
+      { metadata: this.metadata },
+    );
     return { call, heard };
   }
 }
@@ -151,11 +152,10 @@ Deno.test("KV: a txn that writes, one that only reads, and wrong ones", async ()
   const wrote = await txn([set, get]);
   assert.ok(wrote.kind === "message");
   const response = decodeTxnResponse(wrote.message);
-  assert.deepEqual([response?.revision, response?.succeeded, response?.responses.length], [
-    2,
-    true,
-    2,
-  ]);
+  assert.deepEqual(
+    [response?.revision, response?.succeeded, response?.responses.length],
+    [2, true, 2],
+  );
   const read = await txn([get]);
   assert.ok(read.kind === "message");
   assert.equal(decodeTxnResponse(read.message)?.revision, 2, "nothing was proposed");
@@ -229,10 +229,11 @@ Deno.test("streams end when the leader is lost, for clients that require one", a
   bench.metadata = ["hasleader", "true"];
   const strict = bench.watch(note("strict"));
   strict.call.send(watchCreate("a", {}));
-  bench.channel.stream("/etcdserverpb.Lease/LeaseKeepAlive", {
-    onMessage: () => {},
-    onEnd: note("lease"),
-  }, { metadata: bench.metadata });
+  bench.channel.stream(
+    "/etcdserverpb.Lease/LeaseKeepAlive",
+    { onMessage: () => {}, onEnd: note("lease") },
+    { metadata: bench.metadata },
+  );
   await settle();
   assert.equal(bench.member.machine.watches.watcherCount, 2);
   bench.member.loseLeader();
@@ -515,10 +516,14 @@ Deno.test("Auth: users, roles, tokens, permissions; no password reaches the log"
 /** @returns revisions in the headers of renewals of a lease, with requests sent right after it */
 async function renewedAt(bench: Bench, next: readonly Uint8Array[]): Promise<number[]> {
   const revisions: number[] = [];
-  const keep = bench.channel.stream("/etcdserverpb.Lease/LeaseKeepAlive", {
-    onMessage: (message) => void revisions.push(decodeRevision(message)),
-    onEnd: ({ status }) => assert.fail(status.message),
-  }, { metadata: bench.metadata });
+  const keep = bench.channel.stream(
+    "/etcdserverpb.Lease/LeaseKeepAlive",
+    {
+      onMessage: (message) => void revisions.push(decodeRevision(message)),
+      onEnd: ({ status }) => assert.fail(status.message),
+    },
+    { metadata: bench.metadata },
+  );
   keep.send(Uint8Array.of(8, 9));
   await Promise.all(next.map((message) => bench.call("KV/Put", message)));
   await settle();

@@ -66,12 +66,16 @@ function stream(
   const writer = new ProtoWriter();
   encodeRange(writer, request);
   return new Promise((resolve) => {
-    const call = channel.stream("/etcdserverpb.KV/RangeStream", {
-      onMessage(message) {
-        if (chunks.push(decodeChunk(message)!.response) === 1) onFirst();
+    const call = channel.stream(
+      "/etcdserverpb.KV/RangeStream",
+      {
+        onMessage(message) {
+          if (chunks.push(decodeChunk(message)!.response) === 1) onFirst();
+        },
+        onEnd: ({ status }) => resolve({ chunks, status }),
       },
-      onEnd: ({ status }) => resolve({ chunks, status }),
-    }, { metadata });
+      { metadata },
+    );
     call.send(writer.finish());
     call.end();
   });

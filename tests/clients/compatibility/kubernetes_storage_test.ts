@@ -68,11 +68,10 @@ const DEFINITIONS: readonly Sample[] = [
     spec: {
       ...{ group: "example.com", scope: "Namespaced", conversion },
       names: { plural, kind: plural.slice(0, -1).toUpperCase() },
-      versions: [{ name: "v1", storage: true, ...VERSION }, {
-        name: "v2",
-        storage: false,
-        ...second,
-      }],
+      versions: [
+        { name: "v1", storage: true, ...VERSION },
+        { name: "v2", storage: false, ...second },
+      ],
     },
   },
 }));

@@ -199,10 +199,10 @@ systemTest(
           revision,
         );
         const found = STORED.flatMap((row, at) => {
-          assert.deepEqual([ours[at].length, theirs[at].length], [
-            counts.get(row),
-            counts.get(row),
-          ]);
+          assert.deepEqual(
+            [ours[at].length, theirs[at].length],
+            [counts.get(row), counts.get(row)],
+          );
           return ours[at].flatMap((item, index) => differences(item, theirs[at][index], row.kind));
         });
         const unknown = found.filter((line) => !KNOWN.some((known) => known.test(line)));

@@ -314,10 +314,14 @@ async function checkRevokedWatch(
   asRoot: (method: string, fields: readonly Field[]) => Promise<void>,
 ): Promise<void> {
   const responses: string[] = [];
-  const stream = channel.stream("/etcdserverpb.Watch/Watch", {
-    onMessage: (message) => void responses.push(text(message)),
-    onEnd: ({ status }) => void responses.push(`end: ${status.message}`),
-  }, { metadata: ["token", token] });
+  const stream = channel.stream(
+    "/etcdserverpb.Watch/Watch",
+    {
+      onMessage: (message) => void responses.push(text(message)),
+      onEnd: ({ status }) => void responses.push(`end: ${status.message}`),
+    },
+    { metadata: ["token", token] },
+  );
   const responseTo = async (act: () => unknown) => {
     await act();
     await until(() => responses.length > 0);

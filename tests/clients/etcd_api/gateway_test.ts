@@ -203,10 +203,10 @@ async function checkAccess(member: MemberProcess): Promise<void> {
   await preflight.text();
   await (await post(member, "auth/enable", {})).text();
   const refused = await post(member, "kv/range", KEY);
-  assert.deepEqual([refused.status, (await refused.json()).message], [
-    400,
-    "etcdserver: user name is empty",
-  ]);
+  assert.deepEqual(
+    [refused.status, (await refused.json()).message],
+    [400, "etcdserver: user name is empty"],
+  );
   const login = await post(member, "auth/authenticate", { name: "root", password: "secret" });
   const { token } = await login.json();
   const allowed = await post(member, "kv/range", KEY, { authorization: token });

@@ -43,9 +43,10 @@ Deno.test("experiment score prints the mean that simulate finds, and keeps held-
     const heldOut: Evaluation = JSON.parse(
       await balsaOk(...command, "--held-out", "--metric", "waiting_mean_seconds"),
     );
-    assert.deepEqual([training, heldOut].map((it) => it.workloads.map(({ name }) => name)), [[
-      "shares",
-    ], ["spot"]]);
+    assert.deepEqual([training, heldOut].map((it) => it.workloads.map(({ name }) => name)), [
+      ["shares"],
+      ["spot"],
+    ]);
     assert(heldOut.score! < 0);
   }));
 
@@ -56,11 +57,10 @@ Deno.test("a policy that exceeds a limit gives JSON with the reason, and exit co
       "grows.ts":
         "const all = []; export default { score() { for (;;) all.push(new Uint8Array(1e6).fill(1)); } };",
     });
-    const cases = [["loops.ts", "--time-limit=1s", "time"], [
-      "grows.ts",
-      "--memory-limit=256",
-      "memory",
-    ]];
+    const cases = [
+      ["loops.ts", "--time-limit=1s", "time"],
+      ["grows.ts", "--memory-limit=256", "memory"],
+    ];
     for (const [policy, limit, reason] of cases) {
       const experiment = ["--experiment", join(directory, "experiment.yaml")];
       const { code, stdout } = await balsa(
@@ -71,12 +71,10 @@ Deno.test("a policy that exceeds a limit gives JSON with the reason, and exit co
         limit,
       );
       const { score, failure } = JSON.parse(stdout);
-      assert.deepEqual([code, score, failure.reason, failure.workload], [
-        1,
-        null,
-        reason,
-        "shares",
-      ]);
+      assert.deepEqual(
+        [code, score, failure.reason, failure.workload],
+        [1, null, reason, "shares"],
+      );
     }
   }));
 

@@ -120,10 +120,10 @@ async function checkForgery(pack: string): Promise<void> {
   const forged = runs.replace(/"unschedulable":/, "$&1");
   await writeFiles(pack, { "results/runs.jsonl": forged, "results/more.tex": "" });
   const changed = await balsa("experiment", "verify", pack);
-  assert.deepEqual([changed.code, changed.stderr], [
-    1,
-    `${pack}/results/runs.jsonl was changed\n${pack}/results/more.tex is not in SHA256SUMS\n`,
-  ]);
+  assert.deepEqual(
+    [changed.code, changed.stderr],
+    [1, `${pack}/results/runs.jsonl was changed\n${pack}/results/more.tex is not in SHA256SUMS\n`],
+  );
   await Deno.remove(join(pack, "results/more.tex"));
   await writeFiles(pack, { "SHA256SUMS": digests.replace(sha256(runs), sha256(forged)) });
   const { code, stderr } = await balsa("experiment", "verify", pack, "--part", "1/24");

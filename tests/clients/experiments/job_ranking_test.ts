@@ -6,8 +6,7 @@ import { table, writeFiles } from "../../system/experiments/small_experiment.ts"
 import { withDirectory } from "../../system/store/member_process.ts";
 import { systemTest } from "../../system/tools.ts";
 
-const experiment = (policies: string, more = "") =>
-  `policies: [sjf, ${policies}]
+const experiment = (policies: string, more = "") => `policies: [sjf, ${policies}]
 seeds: 1
 workloads:
   - {name: mixed, nodes: nodes.csv, pods: mixed.csv}

@@ -104,11 +104,10 @@ systemTest(
   [],
   () =>
     withDirectory(async (directory) => {
-      const workload = await ownWorkload(["sn", "a", "b"], [
-        "name,creation_time,deletion_time",
-        "long,0,100",
-        "short,1,21",
-      ]);
+      const workload = await ownWorkload(
+        ["sn", "a", "b"],
+        ["name,creation_time,deletion_time", "long,0,100", "short,1,21"],
+      );
       const nodeChanges = [{ atMillis: 50_000, name: "a", node: null }];
       const encoder = new EventEncoder();
       const records = Array.from(

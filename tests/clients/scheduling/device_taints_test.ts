@@ -82,10 +82,10 @@ schedulingTest(
       await world.pass(3000);
       assert.notEqual((await world.get(`${PODS}/user`)).metadata.deletionTimestamp, undefined);
       const [{ reason, message }] = (await world.get(`${rules}/repair`)).status.conditions;
-      assert.deepEqual([reason, message], [
-        "Completed",
-        "1 pod evicted since starting the controller.",
-      ]);
+      assert.deepEqual(
+        [reason, message],
+        ["Completed", "1 pod evicted since starting the controller."],
+      );
       const claims = 'resource_claims{admin_access="false",allocated="true",source=""} 1';
       assert.ok(controllers.metrics().includes(`dynamic_resource_allocation_${claims}`));
 

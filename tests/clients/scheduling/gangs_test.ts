@@ -53,11 +53,10 @@ schedulingTest(
     await world.pass(1000);
     assert.deepEqual(await boundNames(world), []);
     const refused = await conditionOf(world, "team");
-    assert.deepEqual([refused?.status, refused?.reason, refused?.message], [
-      "False",
-      "Unschedulable",
-      "pod group is unschedulable",
-    ]);
+    assert.deepEqual(
+      [refused?.status, refused?.reason, refused?.message],
+      ["False", "Unschedulable", "pod group is unschedulable"],
+    );
     const messages = await Promise.all(["a", "b", "c"].map((name) => world.podMessage(name)));
     assert.deepEqual(messages.sort(), [
       "0/2 nodes are available: 2 Insufficient cpu. preemption: 0/2 " +

@@ -26,8 +26,7 @@ metadata: {name: few-replicas}
 spec: {policyName: few-replicas, validationActions: [Deny]}
 `;
 
-const hook = (url: string, caBundle: string) =>
-  `apiVersion: admissionregistration.k8s.io/v1
+const hook = (url: string, caBundle: string) => `apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingWebhookConfiguration
 metadata: {name: names}
 webhooks:

@@ -44,11 +44,10 @@ systemTest("HTTPS probes pass with GCM and ChaCha20, and name CBC as the cause o
   ];
   for (const [cipher, key] of rows) {
     const { port, stop } = await serveTls(directory, key, cipher);
-    const probe = httpGet({ port, path: "/", scheme: "HTTPS" }, {
-      ...PODS,
-      timeout: AbortSignal.timeout(10_000),
-      userAgent: "x",
-    });
+    const probe = httpGet(
+      { port, path: "/", scheme: "HTTPS" },
+      { ...PODS, timeout: AbortSignal.timeout(10_000), userAgent: "x" },
+    );
     if (cipher.endsWith("-SHA")) await assert.rejects(probe, /only CBC cipher suites.*tcpSocket/);
     else {
       const response = await probe;

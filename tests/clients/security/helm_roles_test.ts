@@ -20,8 +20,7 @@ const METADATA = `metadata:
   name: shop
   labels: {version: "v{{ .Release.Revision }}", ${RBAC}/aggregate-to-view: "true"}`;
 
-const TEMPLATE = ["Role", "ClusterRole"].map((kind) =>
-  `apiVersion: ${RBAC}/v1
+const TEMPLATE = ["Role", "ClusterRole"].map((kind) => `apiVersion: ${RBAC}/v1
 kind: ${kind}
 ${METADATA}
 rules: [{apiGroups: [example.com], resources: [{{ .Values.resource }}], verbs: [list]}]
@@ -31,8 +30,7 @@ kind: ${kind}Binding
 ${METADATA}
 roleRef: {apiGroup: ${RBAC}, kind: ${kind}, name: shop}
 subjects: [{kind: ServiceAccount, namespace: default, name: shop}]
-`
-).join("---\n");
+`).join("---\n");
 
 systemTest(
   "helm installs and upgrades roles as a user without escalate and bind, and view aggregates them",

@@ -126,12 +126,11 @@ async function tellsOfItself(
 
   const account = { namespace: "default", name: "scraper" };
   await client.create<KubeObject>(serviceAccounts, { metadata: account });
-  const { status: { token } } = await client.create<KubeObject>(serviceAccounts, {
-    apiVersion: "authentication.k8s.io/v1",
-    kind: "TokenRequest",
-    metadata: account,
-    spec: {},
-  }, { subresource: "token", name: account.name });
+  const { status: { token } } = await client.create<KubeObject>(
+    serviceAccounts,
+    { apiVersion: "authentication.k8s.io/v1", kind: "TokenRequest", metadata: account, spec: {} },
+    { subresource: "token", name: account.name },
+  );
   const refused = await ask(leader, "/metrics", { token });
   assert.equal(refused.code, 403);
   assert.match(

@@ -9,8 +9,7 @@ import { ServerGroup, type TestServer } from "../../system/servers/group.ts";
 import { assertHolds, Writer } from "../../system/servers/writer.ts";
 
 /** A server's machine, as its kubelet registers it. */
-const nodeOf = ({ name }: TestServer) =>
-  `apiVersion: v1
+const nodeOf = ({ name }: TestServer) => `apiVersion: v1
 kind: Node
 metadata: {name: ${name}, annotations: {${LEAVES_SERVER_PODS}: "true"}}
 status: {conditions: [{type: Ready, status: "True"}]}

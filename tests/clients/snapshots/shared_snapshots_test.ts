@@ -68,17 +68,21 @@ systemTest(
         // Later than the snapshots above: each cluster has to make another one.
         const clock = new ManualClock(Date.now() + 120_000);
         const problems: string[] = [];
-        const stop = startSnapshots(dataDir, {
-          snapshotSchedule: parsed.schedule,
-          snapshotRetention: 1,
-          snapshotDir: shared,
-          snapshotPassphraseFile: null,
-          s3Endpoint: null,
-          s3EndpointCa: null,
-          s3Region: "",
-          s3BucketLookupType: "auto",
-          s3CredentialsFile: null,
-        }, { clock, log: (_, message) => void problems.push(message) });
+        const stop = startSnapshots(
+          dataDir,
+          {
+            snapshotSchedule: parsed.schedule,
+            snapshotRetention: 1,
+            snapshotDir: shared,
+            snapshotPassphraseFile: null,
+            s3Endpoint: null,
+            s3EndpointCa: null,
+            s3Region: "",
+            s3BucketLookupType: "auto",
+            s3CredentialsFile: null,
+          },
+          { clock, log: (_, message) => void problems.push(message) },
+        );
         await clock.advance(60_000);
         await stop();
         assert.deepEqual(problems, []);

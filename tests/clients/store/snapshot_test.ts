@@ -160,10 +160,12 @@ function restoreOurs(
 }
 
 for (
-  const [from, to] of [["balsa", "etcd-3.5"], ["balsa", "etcd-3.4"], ["etcd-3.5", "balsa"], [
-    "balsa",
-    "balsa",
-  ]] as const
+  const [from, to] of [
+    ["balsa", "etcd-3.5"],
+    ["balsa", "etcd-3.4"],
+    ["etcd-3.5", "balsa"],
+    ["balsa", "balsa"],
+  ] as const
 ) {
   const tools = [from, to].filter((kind) => kind !== "balsa");
   systemTest(

@@ -197,11 +197,10 @@ function twinsCase(twins: Twins): Case {
     await create(kubectl, names);
     const start = () => value === null ? press(page, label) : ask(page, label, value);
     for (
-      const [own, twin, isRaced] of [[names[0], names[1], false], [
-        names[2],
-        names[3],
-        true,
-      ]] as const
+      const [own, twin, isRaced] of [
+        [names[0], names[1], false],
+        [names[2], names[3], true],
+      ] as const
     ) {
       const state = async (name: string) => comparable(await read(kubectl, name), name);
       const areEqual = () =>
@@ -279,11 +278,10 @@ async function pausedIsRefused({ kubectl, page }: Operator): Promise<void> {
   const { spec } = await objectOf(kubectl, "deployment/paused");
   await open(page, "deployment/paused");
   for (
-    const [label, verb, text] of [["Restart", "restart", "restarted"], [
-      "Roll back",
-      "undo",
-      "rolled back",
-    ]]
+    const [label, verb, text] of [
+      ["Restart", "restart", "restarted"],
+      ["Roll back", "undo", "rolled back"],
+    ]
   ) {
     assert.match(await kubectl.refused(`rollout ${verb} deployment/paused`), /paused deployment/);
     await click(page, `.bar .actions > button::-p-text(${label})`);

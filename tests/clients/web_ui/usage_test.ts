@@ -10,8 +10,7 @@ import { linkOf } from "../../system/web_ui_helpers.ts";
 import { TIMEOUT, untilPasses } from "../../until.ts";
 
 /** Simulated pods use the amounts of these annotations. */
-const podOf = (name: string, cpu: string) =>
-  `apiVersion: v1
+const podOf = (name: string, cpu: string) => `apiVersion: v1
 kind: Pod
 metadata:
   name: ${name}

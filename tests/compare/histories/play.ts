@@ -238,7 +238,7 @@ async function startSide(
     client,
     (name) =>
       performance.now() - Math.max(view.place(name).changedMillis, downtime.endMillis) >
-        START_MILLIS + reaction.millis,
+      START_MILLIS + reaction.millis,
   );
   const view: ClusterView = new ClusterView(client, (pod) => player.see(pod));
   const reaction = new Reaction(client, view, reactionNamespace);

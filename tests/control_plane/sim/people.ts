@@ -103,10 +103,11 @@ export class People {
     this.#say(`people ${evicts ? "evict" : "delete"} ${namespace}/${name}`);
     await this.#try(() =>
       evicts
-        ? this.#client.create<KubeObject>(pods, { metadata: place }, {
-          name,
-          subresource: "eviction",
-        })
+        ? this.#client.create<KubeObject>(
+          pods,
+          { metadata: place },
+          { name, subresource: "eviction" },
+        )
         : this.#client.delete(pods, place)
     );
   }

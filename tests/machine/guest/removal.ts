@@ -55,10 +55,13 @@ mkdir -p ${LOGIND_DIRECTORY}; cat > ${LOGIND_DIRECTORY}/99-kubelet.conf
   assert.match(printed, /^kept \/var\/lib\/balsa-agent: /m);
   await guest.shell("ls /var/lib/balsa/store /var/lib/balsa-agent/volumes/*");
   const after = await readState(guest);
-  assert.deepEqual({
-    added: after.filter((line) => !before.includes(line)),
-    removed: before.filter((line) => !after.includes(line)),
-  }, { added: [], removed: [] });
+  assert.deepEqual(
+    {
+      added: after.filter((line) => !before.includes(line)),
+      removed: before.filter((line) => !after.includes(line)),
+    },
+    { added: [], removed: [] },
+  );
   // The link to the command is removed; after an upgrade there are two releases.
   const left = `${USE_CACHE}
 $(ls /opt/balsa-*/bin/balsa | tail -n 1) teardown --delete-data >&2

@@ -32,8 +32,13 @@ function runPod(name: string, container: object): string {
   const spec = { nodeName: "n1", automountServiceAccountToken: false, containers };
   return `-n other create -f - <<'END'
 ${
-    JSON.stringify({ apiVersion: "v1", kind: "Pod", metadata: { name, labels: { name } }, spec })
-  }\nEND`;
+  JSON.stringify({
+    apiVersion: "v1",
+    kind: "Pod",
+    metadata: { name, labels: { name } },
+    spec,
+  })
+}\nEND`;
 }
 
 /** Limits the pod `later` to these ports. */

@@ -115,11 +115,14 @@ export async function startKubeadm(
   await Promise.all([writeFiles(), makeKubeadmImages(directory).then(runtime.load)]);
   const { socketPath } = runtime;
   const kubeconfig = "/etc/kubernetes/kubelet.conf";
-  const kubelet = await startUpstream({ directory: node, kubeconfig, socketPath, cgroupRoot }, {
-    staticPodPath: "/etc/kubernetes/manifests",
-    ...{ enableServer: true, healthzPort: 10248, clusterDNS: ["10.96.0.10"], resolvConf: "" },
-    authentication: { x509: { clientCAFile: "/etc/kubernetes/pki/ca.crt" } },
-  });
+  const kubelet = await startUpstream(
+    { directory: node, kubeconfig, socketPath, cgroupRoot },
+    {
+      staticPodPath: "/etc/kubernetes/manifests",
+      ...{ enableServer: true, healthzPort: 10248, clusterDNS: ["10.96.0.10"], resolvConf: "" },
+      authentication: { x509: { clientCAFile: "/etc/kubernetes/pki/ca.crt" } },
+    },
+  );
   cleanup.defer(async () => void await kubelet.stop());
   const done = "certs,kubeconfig,etcd,control-plane";
   await init(`--skip-phases preflight,${done},kubelet-start,kubelet-finalize`).catch((error) => {

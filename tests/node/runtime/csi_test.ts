@@ -54,8 +54,7 @@ spec:
     volumeMounts: [{name: data, mountPath: /data}, {name: own, mountPath: /own}]
 `;
 
-const deviceVolume = (name: string, source: string) =>
-  `apiVersion: v1
+const deviceVolume = (name: string, source: string) => `apiVersion: v1
 kind: PersistentVolume
 metadata: {name: ${name}}
 spec:

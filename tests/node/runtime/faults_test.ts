@@ -21,8 +21,7 @@ const ABSENT = "registry.example/absent:1";
 /** Of the disk that the kubelet and its pods write to. */
 const DISK_BYTES = 32 * 2 ** 20;
 
-const podOf = (name: string, image: string, command: string) =>
-  `apiVersion: v1
+const podOf = (name: string, image: string, command: string) => `apiVersion: v1
 kind: Pod
 metadata: {name: ${name}}
 spec:

@@ -63,12 +63,15 @@ systemTest(
     const name = `balsa${Deno.pid}ingress`;
     const inside = ["nsenter", `--net=/var/run/netns/${name}`];
     await must([ip, "netns", "add", name]);
-    await must([ip, "-n", name, "-batch", "-"], [
-      "link set lo up",
-      "link add eth0 type bridge",
-      `addr add ${ADDRESS}/24 dev eth0`,
-      "link set eth0 up",
-    ]);
+    await must(
+      [ip, "-n", name, "-batch", "-"],
+      [
+        "link set lo up",
+        "link add eth0 type bridge",
+        `addr add ${ADDRESS}/24 dev eth0`,
+        "link set eth0 up",
+      ],
+    );
     const dataDir = await makeDataDir();
     const runtime = await startRuntime(inside);
     const flags = runtimeFlags(runtime);

@@ -33,8 +33,7 @@ spec:
 
 const TOKEN = { id: "abcdef", secret: "0123456789abcdef" };
 
-const mayJoin = (name: string, role: string) =>
-  `apiVersion: rbac.authorization.k8s.io/v1
+const mayJoin = (name: string, role: string) => `apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRoleBinding
 metadata: {name: ${name}}
 roleRef: {apiGroup: rbac.authorization.k8s.io, kind: ClusterRole, name: "${role}"}

@@ -59,14 +59,17 @@ systemTest(
     const name = `balsa${Deno.pid}names`;
     const inside = ["nsenter", `--net=/var/run/netns/${name}`];
     await must([ip, "netns", "add", name]);
-    await must([ip, "-n", name, "-batch", "-"], [
-      "link set lo up",
-      "link add eth0 type bridge",
-      `addr add ${ADDRESS}/24 dev eth0`,
-      "link set eth0 up",
-      // A connection to a service needs a route before the rules see it.
-      "route add 10.96.0.0/16 dev eth0",
-    ]);
+    await must(
+      [ip, "-n", name, "-batch", "-"],
+      [
+        "link set lo up",
+        "link add eth0 type bridge",
+        `addr add ${ADDRESS}/24 dev eth0`,
+        "link set eth0 up",
+        // A connection to a service needs a route before the rules see it.
+        "route add 10.96.0.0/16 dev eth0",
+      ],
+    );
     const dataDir = await makeDataDir();
     const runtime = await startRuntime(inside);
     const flags = runtimeFlags(runtime);

@@ -74,11 +74,20 @@ systemTest("a node protects itself against its pods", NEEDS, async (test) => {
 
 async function users(test: Deno.TestContext, kubectl: Kubectl): Promise<void> {
   await test.step("a container has its image's user, also after a restart", async () => {
-    await create(kubectl, "user", {
-      image: imageOf("1000"),
-      command: ["sh", "-c", "id -u >> /v/ids; cat /v/ids; [ $(wc -l < /v/ids) = 1 ] || sleep 600"],
-      volumeMounts: [{ name: "v", mountPath: "/v" }],
-    }, { volumes: [{ name: "v", emptyDir: {} }] });
+    await create(
+      kubectl,
+      "user",
+      {
+        image: imageOf("1000"),
+        command: [
+          "sh",
+          "-c",
+          "id -u >> /v/ids; cat /v/ids; [ $(wc -l < /v/ids) = 1 ] || sleep 600",
+        ],
+        volumeMounts: [{ name: "v", mountPath: "/v" }],
+      },
+      { volumes: [{ name: "v", emptyDir: {} }] },
+    );
     await outcomeOf(kubectl, "user");
     const log = () => kubectl("logs user").catch(() => "");
     await until(async () => /^\d+\n\d+\n$/.test(await log()), 300);
@@ -101,16 +110,24 @@ async function volumes(test: Deno.TestContext, kubectl: Kubectl, dataDir: string
   await test.step("a subPath that an init container made a link to the node's files is not mounted", async () => {
     const volumeMounts = [{ name: "v", mountPath: "/v" }];
     const command = ["busybox", "ln", "-s", dataDir, "/v/part"];
-    await create(kubectl, "link", { volumeMounts: [{ ...volumeMounts[0], subPath: "part" }] }, {
-      initContainers: [{ name: "i", image: TEST_IMAGE, command, volumeMounts }],
-      volumes: [{ name: "v", emptyDir: {} }],
-    });
+    await create(
+      kubectl,
+      "link",
+      { volumeMounts: [{ ...volumeMounts[0], subPath: "part" }] },
+      {
+        initContainers: [{ name: "i", image: TEST_IMAGE, command, volumeMounts }],
+        volumes: [{ name: "v", emptyDir: {} }],
+      },
+    );
     assert.match(await outcomeOf(kubectl, "link"), /subPath part leaves its volume/);
   });
   await test.step("a pod with a gitRepo volume does not start", async () => {
-    await create(kubectl, "git", { volumeMounts: [{ name: "v", mountPath: "/v" }] }, {
-      volumes: [{ name: "v", gitRepo: { repository: join(dataDir, "repository") } }],
-    });
+    await create(
+      kubectl,
+      "git",
+      { volumeMounts: [{ name: "v", mountPath: "/v" }] },
+      { volumes: [{ name: "v", gitRepo: { repository: join(dataDir, "repository") } }] },
+    );
     const failures = "get events --field-selector involvedObject.name=git,reason=FailedMount";
     await until(
       async () => /volume kind gitRepo is not supported/.test(await kubectl(failures)),

@@ -136,14 +136,17 @@ systemTest(
       running.push(await startBalsa(["server", ...server], inside("node")));
       const { stdout } = await balsaInside(inside("node"), "token", "create", ...server);
       const startAgent = () =>
-        startBalsa([
-          ...["agent", "--server", ADDRESS, "--token", /--token (\S+)/.exec(stdout)![1]],
-          ...["--data-dir", at("agent"), "--root-dir", at("agent/kubelet")],
-          ...["--cri", runtime.socket, ...runtime.networkFlags],
-          ...["--image-dir", at("images"), "--private-registry", at("registries.yaml")],
-          ...["--image-credential-provider-config", at("providers.yaml")],
-          ...["--image-credential-provider-bin-dir", dataDir],
-        ], [...inside("node"), ...withCtr()]);
+        startBalsa(
+          [
+            ...["agent", "--server", ADDRESS, "--token", /--token (\S+)/.exec(stdout)![1]],
+            ...["--data-dir", at("agent"), "--root-dir", at("agent/kubelet")],
+            ...["--cri", runtime.socket, ...runtime.networkFlags],
+            ...["--image-dir", at("images"), "--private-registry", at("registries.yaml")],
+            ...["--image-credential-provider-config", at("providers.yaml")],
+            ...["--image-credential-provider-bin-dir", dataDir],
+          ],
+          [...inside("node"), ...withCtr()],
+        );
       let agent = await startAgent();
       running.push(agent);
       await agent.shows(/failed to import images.*broken\.tar.*not a complete tar file/);

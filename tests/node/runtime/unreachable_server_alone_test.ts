@@ -15,8 +15,7 @@ const DROP = `table inet outage {
 const REQUEST_MILLIS = 10_000;
 
 /** Each run of the container adds a line to the file `runs` of the directory. */
-const application = (directory: string) =>
-  `apiVersion: v1
+const application = (directory: string) => `apiVersion: v1
 kind: Secret
 metadata: {name: settings}
 stringData: {${KEYS.map((key) => `${key}: v`).join(", ")}}

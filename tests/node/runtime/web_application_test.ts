@@ -247,11 +247,14 @@ async function forgetNetwork(): Promise<void> {
 
 /** A firewall and a route of the machine's own, which Balsa must not touch. */
 async function configureMachine(): Promise<void> {
-  await must([...inside("node"), "nft", "-f", "-"], [
-    "add table inet firewall",
-    "add chain inet firewall input { type filter hook input priority 0; }",
-    "add rule inet firewall input tcp dport 23 drop",
-  ]);
+  await must(
+    [...inside("node"), "nft", "-f", "-"],
+    [
+      "add table inet firewall",
+      "add chain inet firewall input { type filter hook input priority 0; }",
+      "add rule inet firewall input tcp dport 23 drop",
+    ],
+  );
   await runOn("node", ["ip", "route", "replace", "198.51.100.0/24", "via", "192.0.2.2"]);
 }
 

@@ -52,10 +52,10 @@ systemTest(
       assert.match(refusal, NO_SPACE);
       assert.equal((await ask(cluster, "/livez")).status, 200);
       const problem = await ask(cluster, "/readyz/etcd-disk");
-      assert.deepEqual([problem.status, problem.text], [
-        500,
-        `no space left on the disk of ${dataDir}/store`,
-      ]);
+      assert.deepEqual(
+        [problem.status, problem.text],
+        [500, `no space left on the disk of ${dataDir}/store`],
+      );
       await client.delete(configMaps, nameOf(0));
       await assert.rejects(client.get(configMaps, nameOf(0)), /not found/);
       const reported = /the disk is full: only deletes.*directory=\S+store/;

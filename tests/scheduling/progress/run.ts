@@ -107,9 +107,11 @@ class History {
     else if (roll < 18 && victim) world.remove(victim);
     else if (roll < 19 && pod) world.remove(pod);
     else if (roll < 21) {
-      const changes = [{ unschedulable: !node.unschedulable }, { allocatable: cpus(5) }, {
-        labels: { ...node.labels, [ZONE]: `z${dice.roll(3)}` },
-      }];
+      const changes = [
+        { unschedulable: !node.unschedulable },
+        { allocatable: cpus(5) },
+        { labels: { ...node.labels, [ZONE]: `z${dice.roll(3)}` } },
+      ];
       world.setNode({ ...node, ...dice.pick(changes) });
     } else if (roll < 22) world.addNode(`new${this.#serial++}`, `z${dice.roll(3)}`);
     else if (pod) {

@@ -252,14 +252,18 @@ export class World {
     const { damaged, store } = machine;
     if (store === null) return;
     if (damaged && machine.opened?.member.isHeld !== true) machine.damaged = false;
-    this.watch(machine, {
-      from: "\0",
-      end: "\0",
-      start: this.history.contiguous + 1,
-      prevKv: false,
-      noPut: false,
-      noDelete: false,
-    }, { who: "observer", isObserver: true });
+    this.watch(
+      machine,
+      {
+        from: "\0",
+        end: "\0",
+        start: this.history.contiguous + 1,
+        prevKv: false,
+        noPut: false,
+        noDelete: false,
+      },
+      { who: "observer", isObserver: true },
+    );
   }
 
   /** Watches that are still open, on running processes. */

@@ -73,58 +73,69 @@ systemTest(
       const stopWriter = startWriter(cluster);
       let writes;
       try {
-        await step("the previous release installs this one, which returns to it", () =>
-          cluster.withoutFailures(async () => {
-            const [previous] = /\S+\+\S+/.exec(await cluster.first.ok(cluster.command("")))!;
-            assert.equal(await follow(upgrade(own.path, "s1"), () => {}), 0);
-            await cluster.assertRuns(own.release, "not confirmed");
-            assert.equal(await follow(upgrade("--undo", "s2"), () => {}), 0);
-            await cluster.assertRuns(previous, "ok");
-          }));
-        await step("it is installed again, and confirmed", () =>
-          cluster.withoutFailures(async () => {
-            assert.equal(await follow(upgrade(own.path, "s3"), () => {}), 0);
-            assert.equal(await follow(upgrade("--confirm", "s1"), () => {}), 0);
-            await cluster.assertRuns(own.release, "ok");
-          }));
+        await step(
+          "the previous release installs this one, which returns to it",
+          () =>
+            cluster.withoutFailures(async () => {
+              const [previous] = /\S+\+\S+/.exec(await cluster.first.ok(cluster.command("")))!;
+              assert.equal(await follow(upgrade(own.path, "s1"), () => {}), 0);
+              await cluster.assertRuns(own.release, "not confirmed");
+              assert.equal(await follow(upgrade("--undo", "s2"), () => {}), 0);
+              await cluster.assertRuns(previous, "ok");
+            }),
+        );
+        await step(
+          "it is installed again, and confirmed",
+          () =>
+            cluster.withoutFailures(async () => {
+              assert.equal(await follow(upgrade(own.path, "s3"), () => {}), 0);
+              assert.equal(await follow(upgrade("--confirm", "s1"), () => {}), 0);
+              await cluster.assertRuns(own.release, "ok");
+            }),
+        );
         let limitMillis = 60_000;
         let millis = NaN;
         await cluster.on("n1").ok("echo yes > /run/hangs");
-        await step("a release whose agent hangs is undone on all machines", () =>
-          cluster.withoutFailures(async () => {
-            const times = new Map<string, number>();
-            let unit = Promise.resolve("");
-            const code = await follow(upgrade(next.path, "s1"), (line) => {
-              times.set(line, performance.now());
-              if (!line.startsWith("node n1: restarting")) {
-                return;
-              }
-              unit = cluster.on("n1").ok(`
+        await step(
+          "a release whose agent hangs is undone on all machines",
+          () =>
+            cluster.withoutFailures(async () => {
+              const times = new Map<string, number>();
+              let unit = Promise.resolve("");
+              const code = await follow(upgrade(next.path, "s1"), (line) => {
+                times.set(line, performance.now());
+                if (!line.startsWith("node n1: restarting")) {
+                  return;
+                }
+                unit = cluster.on("n1").ok(`
                 timeout 60 sh -c 'until grep -qr ^ExecStart= /run/systemd/system; do sleep 1; done'
                 cat /etc/systemd/system/balsa-agent.service`).catch(String);
-            });
-            const restartOf = (name: string) =>
-              times.get(`${name}: restarting with ${next.release}`)!;
-            millis = performance.now() - restartOf("node n1");
-            // The agent's timeout and return, and the three restarts at this machine's speed.
-            limitMillis = Math.max(
-              limitMillis,
-              40_000 + restartOf("node n1") - restartOf("server s1"),
-            );
-            assert.equal(code, 1);
-            assert.match(
-              [...times.keys()].join("\n"),
-              /^failed: node n1: .* not ready after 30 s/m,
-            );
-            // A machine that restarts during the step loses /run, and starts this.
-            assert.match(await unit, RegExp(`ExecStart=\\S+${commitOf(own.release)}`));
-            await cluster.assertRuns(own.release, "ok");
-          }));
+              });
+              const restartOf = (name: string) =>
+                times.get(`${name}: restarting with ${next.release}`)!;
+              millis = performance.now() - restartOf("node n1");
+              // The agent's timeout and return, and the three restarts at this machine's speed.
+              limitMillis = Math.max(
+                limitMillis,
+                40_000 + restartOf("node n1") - restartOf("server s1"),
+              );
+              assert.equal(code, 1);
+              assert.match(
+                [...times.keys()].join("\n"),
+                /^failed: node n1: .* not ready after 30 s/m,
+              );
+              // A machine that restarts during the step loses /run, and starts this.
+              assert.match(await unit, RegExp(`ExecStart=\\S+${commitOf(own.release)}`));
+              await cluster.assertRuns(own.release, "ok");
+            }),
+        );
         for (const name of NODES) {
           await cluster.on(name).ok(": > /run/hangs");
         }
-        await t.step("that takes less than 60 s, unless servers restart slowly", () =>
-          assert(millis < limitMillis, `${millis} of ${limitMillis} ms`));
+        await t.step(
+          "that takes less than 60 s, unless servers restart slowly",
+          () => assert(millis < limitMillis, `${millis} of ${limitMillis} ms`),
+        );
         await step(
           "an upgrade outlives its terminal, and another server continues a killed one",
           () =>
@@ -136,20 +147,16 @@ systemTest(
                   child.kill("SIGHUP");
                 }
                 if (line.startsWith("server s2: restarting")) {
-                  setTimeout(() =>
-                    child.kill("SIGKILL"), 1_000);
+                  setTimeout(() => child.kill("SIGKILL"), 1_000);
                 }
               });
               assert.equal(
-                await follow(upgrade(next.path, "s3"), (line) =>
-                  lines.push(line)),
+                await follow(upgrade(next.path, "s3"), (line) => lines.push(line)),
                 0,
               );
               assert.deepEqual(
                 [
-                  ...new Set(lines.flatMap((line) =>
-                    /(\w+): restarting/.exec(line)?.[1] ?? []
-                  )),
+                  ...new Set(lines.flatMap((line) => /(\w+): restarting/.exec(line)?.[1] ?? [])),
                 ],
                 [...SERVERS, ...NODES],
               );
@@ -157,27 +164,26 @@ systemTest(
               await cluster.assertRuns(next.release, "not confirmed");
             }),
         );
-        await step("--undo returns to the previous release", () =>
-          cluster.withoutFailures(async () => {
-            assert.equal(await follow(upgrade("--undo", "s2"), () => {}), 0);
-            await cluster.assertRuns(own.release, "ok");
-          }));
+        await step(
+          "--undo returns to the previous release",
+          () =>
+            cluster.withoutFailures(async () => {
+              assert.equal(await follow(upgrade("--undo", "s2"), () => {}), 0);
+              await cluster.assertRuns(own.release, "ok");
+            }),
+        );
       } finally {
         writes = await stopWriter();
       }
       assert.deepEqual(
-        writes.filter(({ outcome }) =>
-          outcome !== "created"
-        ),
+        writes.filter(({ outcome }) => outcome !== "created"),
         [],
       );
       assert(writes.length > 500, `${writes.length} writes`);
       for (const name of SERVERS) {
         const found = new Set((await cluster.kubectl("get configmaps -o name", name)).split("\n"));
         assert.deepEqual(
-          writes.filter((one) =>
-            !found.has(`configmap/${one.name}`)
-          ),
+          writes.filter((one) => !found.has(`configmap/${one.name}`)),
           [],
           name,
         );

@@ -52,30 +52,37 @@ systemTest(
           "get pods,services,daemonsets -o jsonpath={..metadata.uid},{..containerID}",
         );
       const before = await objects();
-      await requiredStep(t, "balsa upgrade changes nothing, and names the manual's steps", () =>
-        cluster.withoutFailures(async () => {
-          const { code, stderr, stdout } = await cluster.first.try(
-            cluster.command(`--timeout 180s ${own.path}`),
-          );
-          assert.match(stdout + stderr, /can't start.*was undone/s);
-          // The command repeats this from the journal, which these machines don't have.
-          assert.match(
-            cluster.first.log(),
-            /a rolling upgrade needs 1.4.0 or later.*#from-earlier-releases/s,
-          );
-          assert.equal(code, 1);
-          await cluster.assertRuns(earlier.release, "ok");
-        }));
-      await requiredStep(t, "the manual's steps keep the pods running", () =>
-        cluster.withoutFailures(async () => {
-          for (const commands of manualSteps()) {
-            for (const name of MACHINES) {
-              await cluster.on(name).ok(`archive=${own.path} role=${roleOf(name)}\n${commands}`);
+      await requiredStep(
+        t,
+        "balsa upgrade changes nothing, and names the manual's steps",
+        () =>
+          cluster.withoutFailures(async () => {
+            const { code, stderr, stdout } = await cluster.first.try(
+              cluster.command(`--timeout 180s ${own.path}`),
+            );
+            assert.match(stdout + stderr, /can't start.*was undone/s);
+            // The command repeats this from the journal, which these machines don't have.
+            assert.match(
+              cluster.first.log(),
+              /a rolling upgrade needs 1.4.0 or later.*#from-earlier-releases/s,
+            );
+            assert.equal(code, 1);
+            await cluster.assertRuns(earlier.release, "ok");
+          }),
+      );
+      await requiredStep(
+        t,
+        "the manual's steps keep the pods running",
+        () =>
+          cluster.withoutFailures(async () => {
+            for (const commands of manualSteps()) {
+              for (const name of MACHINES) {
+                await cluster.on(name).ok(`archive=${own.path} role=${roleOf(name)}\n${commands}`);
+              }
             }
-          }
-          await untilPasses(() =>
-            cluster.assertRuns(own.release, "ok"), 1_000);
-          assert.equal(await objects(), before);
-        }));
+            await untilPasses(() => cluster.assertRuns(own.release, "ok"), 1_000);
+            assert.equal(await objects(), before);
+          }),
+      );
     }),
 );

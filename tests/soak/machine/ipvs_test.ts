@@ -38,8 +38,10 @@ Deno.test("a kernel without IPVS is reported with modprobe", async () => {
   const isThere = await Deno.stat("/proc/net/ip_vs").then(() => true, () => false);
   const opened = openIpvs().then((ipvs) => ipvs.close());
   if (isThere) await opened;
-  else {await assert.rejects(
+  else {
+    await assert.rejects(
       opened,
       /this kernel has no IPVS: load its module with `modprobe ip_vs`/,
-    );}
+    );
+  }
 });

@@ -39,27 +39,34 @@ systemTest(
       for (const role of ROLES) await cluster.install("one", role, earlier.command.join(" "));
       await cluster.startTraffic(1);
 
-      await step("the guide's commands install an archive", () =>
-        cluster.withoutFailures(async () => {
-          await machine.ok(`archive=${own.path} role=server\n${guideSteps()}`);
-          await machine.ok(["role=agent", ...guideSteps().split("\n").slice(2)].join("\n"));
-          await untilPasses(() =>
-            cluster.assertRuns(own.release, "ok"), 500);
-        }));
-      await step("pods resolve names while the agent is stopped, and while it can't start", () =>
-        cluster.withoutFailures(async () => {
-          await machine.ok(`systemctl stop balsa-agent
+      await step(
+        "the guide's commands install an archive",
+        () =>
+          cluster.withoutFailures(async () => {
+            await machine.ok(`archive=${own.path} role=server\n${guideSteps()}`);
+            await machine.ok(["role=agent", ...guideSteps().split("\n").slice(2)].join("\n"));
+            await untilPasses(() => cluster.assertRuns(own.release, "ok"), 500);
+          }),
+      );
+      await step(
+        "pods resolve names while the agent is stopped, and while it can't start",
+        () =>
+          cluster.withoutFailures(async () => {
+            await machine.ok(`systemctl stop balsa-agent
             cp /etc/balsa/agent.yaml /run/agent.yaml
             echo 'unknown-flag: 1' > /etc/balsa/agent.yaml
             if systemctl start balsa-agent; then exit 1; fi
             sleep 3
             cp /run/agent.yaml /etc/balsa/agent.yaml
             systemctl restart balsa-agent`);
-        }));
+          }),
+      );
       await step("an order without the CA's signature is rejected", async () => {
         await cluster.kubectl("annotate node one balsa.dev/upgrade-order={}");
-        await until(() =>
-          /rejected an order of balsa upgrade: it is not signed/.test(machine.log()), 100);
+        await until(
+          () => /rejected an order of balsa upgrade: it is not signed/.test(machine.log()),
+          100,
+        );
       });
       await step(
         "a release that can't run, or writes a new storage version, restarts nothing",
@@ -73,15 +80,18 @@ systemTest(
           await fails(newer.path, /can't read \(pods v2\).*no service was restarted/s);
         },
       );
-      await step("the only server returns from a release that exits", () =>
-        cluster.withoutFailures(async () => {
-          await machine.ok("echo server > /run/failing");
-          await fails(
-            next.path,
-            /server one: \S+ can't start.*journalctl --unit balsa-server.*failed, and was undone/s,
-          );
-          await cluster.assertRuns(own.release, "ok");
-        }));
+      await step(
+        "the only server returns from a release that exits",
+        () =>
+          cluster.withoutFailures(async () => {
+            await machine.ok("echo server > /run/failing");
+            await fails(
+              next.path,
+              /server one: \S+ can't start.*journalctl --unit balsa-server.*failed, and was undone/s,
+            );
+            await cluster.assertRuns(own.release, "ok");
+          }),
+      );
       await step("an agent that keeps exiting after its step returns by itself", async () => {
         await machine.ok("echo > /run/failing");
         await cluster.withoutFailures(async () =>

@@ -29,8 +29,10 @@ systemTest(
       const [dataDir, inside] = [join(machines.directory, "data"), machines.inside("node")];
       stack.defer(() => unmountBelow(dataDir));
       await machines.run("node", "ip", "route", "add", "default", "via", `${NETWORK}.254`);
-      const runtime = stack.adopt(await startRuntime(inside, { hasNetwork: false }), (one) =>
-        one.stop());
+      const runtime = stack.adopt(
+        await startRuntime(inside, { hasNetwork: false }),
+        (one) => one.stop(),
+      );
       const layers = [await writeLayer(machines)];
       await runtime.load([{
         name: /image: (\S+)/.exec(PAGE)![1],
@@ -72,8 +74,10 @@ systemTest(
           "-u",
           user,
         ], ...["-H", "Host: shop.example", `${scheme}://${machines.addressOf("node")}/`]);
-      await untilPasses(async () =>
-        assert.equal(await request("https", "ann:right"), "web\n200"), 1_000);
+      await untilPasses(
+        async () => assert.equal(await request("https", "ann:right"), "web\n200"),
+        1_000,
+      );
       assert.match(await request("https", "ann:wrong"), /401$/);
       assert.match(await request("http", "ann:right"), /404$/);
     }),

@@ -100,8 +100,9 @@ async function issue(client: Client, request: KubeObject, authority: TestAuthori
     beginRefreshAt: formatTime(startMillis + lifeMillis / 2),
     notAfter: formatTime(startMillis + lifeMillis),
   };
-  await client.patch(podCertificateRequests, { namespace, name, subresource: "status" }, {
-    type: "application/merge-patch+json",
-    body: { status },
-  });
+  await client.patch(
+    podCertificateRequests,
+    { namespace, name, subresource: "status" },
+    { type: "application/merge-patch+json", body: { status } },
+  );
 }

@@ -76,10 +76,11 @@ export class ServerGroup {
 
   /** Runs a command on a server's machine, which must succeed. */
   async run(server: { readonly dataDir: string }, ...args: readonly string[]): Promise<string> {
-    const { code, stdout, stderr } = await balsaBy(this.way, [], [
-      ...args,
-      ...["--data-dir", server.dataDir],
-    ]);
+    const { code, stdout, stderr } = await balsaBy(
+      this.way,
+      [],
+      [...args, ...["--data-dir", server.dataDir]],
+    );
     assert.equal(code, 0, `${args.join(" ")}: ${stderr}`);
     return stdout;
   }

@@ -78,20 +78,22 @@ export class Machines {
     const ip = requireTool("ip");
     const all = [...this.#names, SWITCH].map((name) => `netns add ${namespaceOf(name)}`);
     await must([ip, "-batch", "-"], all);
-    await must([ip, "-n", namespaceOf(SWITCH), "-batch", "-"], [
-      "link add br0 type bridge",
-      "link set br0 up",
-      ...this.#names.flatMap((name) => [
-        `link add ${portOf(name)} type veth peer name eth0 netns ${namespaceOf(name)}`,
-        `link set ${portOf(name)} master br0 up`,
-      ]),
-    ]);
+    await must(
+      [ip, "-n", namespaceOf(SWITCH), "-batch", "-"],
+      [
+        "link add br0 type bridge",
+        "link set br0 up",
+        ...this.#names.flatMap((name) => [
+          `link add ${portOf(name)} type veth peer name eth0 netns ${namespaceOf(name)}`,
+          `link set ${portOf(name)} master br0 up`,
+        ]),
+      ],
+    );
     for (const name of this.#names) {
-      await must([ip, "-n", namespaceOf(name), "-batch", "-"], [
-        "link set lo up",
-        `addr add ${this.addressOf(name)}/24 dev eth0`,
-        "link set eth0 up",
-      ]);
+      await must(
+        [ip, "-n", namespaceOf(name), "-batch", "-"],
+        ["link set lo up", `addr add ${this.addressOf(name)}/24 dev eth0`, "link set eth0 up"],
+      );
     }
   }
 }

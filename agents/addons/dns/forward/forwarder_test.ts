@@ -105,10 +105,10 @@ Deno.test("a missing name is cached for 30 seconds, even if its zone allows more
   };
   assert.equal(await rcodeAfter(0), RCODE.NXDOMAIN);
   behaviours["192.0.2.1"] = "answers";
-  assert.deepEqual([await rcodeAfter(29_000), await rcodeAfter(1_000)], [
-    RCODE.NXDOMAIN,
-    RCODE.NOERROR,
-  ]);
+  assert.deepEqual(
+    [await rcodeAfter(29_000), await rcodeAfter(1_000)],
+    [RCODE.NXDOMAIN, RCODE.NOERROR],
+  );
 });
 
 Deno.test("at most 1,000 upstream queries are pending, and others fail until those have ended", async () => {

@@ -74,17 +74,20 @@ Deno.test("an idle gRPC server gets one ping, not one every ten seconds", async 
   const backends = new Backends(clock);
   const failures: string[] = [];
   const address = `127.0.0.1:${listener.addr.port}`;
-  const request = await backends.send({ address, protocol: "h2c" }, {
-    head: HEAD,
-    sink: {
-      head: () => {},
-      data: () => true,
-      end: () => {},
-      drained: () => {},
-      failed: ({ reason }) => void failures.push(reason),
+  const request = await backends.send(
+    { address, protocol: "h2c" },
+    {
+      head: HEAD,
+      sink: {
+        head: () => {},
+        data: () => true,
+        end: () => {},
+        drained: () => {},
+        failed: ({ reason }) => void failures.push(reason),
+      },
+      timeouts: { connectMillis: 5_000, readMillis: 60_000 },
     },
-    timeouts: { connectMillis: 5_000, readMillis: 60_000 },
-  });
+  );
   await serving;
   request.end();
   await until(() => streams.length === 1);
@@ -113,17 +116,20 @@ Deno.test("an ExternalName is resolved for each connection", async () => {
   });
   const address = `db.example.com:${backend.port}`;
   const ended = Promise.withResolvers<number>();
-  const request = await backends.send({ address, protocol: "http", isExternal: true }, {
-    head: { ...HEAD, method: "GET", bodyBytes: 0 },
-    sink: {
-      head: ({ status }) => ended.resolve(status),
-      data: () => true,
-      end: () => {},
-      drained: () => {},
-      failed: ({ reason }) => ended.reject(new Error(reason)),
+  const request = await backends.send(
+    { address, protocol: "http", isExternal: true },
+    {
+      head: { ...HEAD, method: "GET", bodyBytes: 0 },
+      sink: {
+        head: ({ status }) => ended.resolve(status),
+        data: () => true,
+        end: () => {},
+        drained: () => {},
+        failed: ({ reason }) => ended.reject(new Error(reason)),
+      },
+      timeouts: { connectMillis: 5_000, readMillis: 5_000 },
     },
-    timeouts: { connectMillis: 5_000, readMillis: 5_000 },
-  });
+  );
   request.end();
   assert.deepEqual([await ended.promise, asked], [200, ["db.example.com"]]);
   backends.close();
@@ -158,11 +164,14 @@ Deno.test("a body without a length is complete only if the backend closes its co
   for (const outcome of ["end", "late", "lost"]) {
     const events: string[] = [];
     const accepted = once(server, "connection");
-    const request = await backends.send({ address, protocol: "http" }, {
-      head: { ...HEAD, method: "GET", bodyBytes: 0 },
-      sink: recordingSink(events),
-      timeouts: { connectMillis: 5_000, readMillis: 0 },
-    });
+    const request = await backends.send(
+      { address, protocol: "http" },
+      {
+        head: { ...HEAD, method: "GET", bodyBytes: 0 },
+        sink: recordingSink(events),
+        timeouts: { connectMillis: 5_000, readMillis: 0 },
+      },
+    );
     request.end();
     const [socket] = await accepted;
     await once(socket, "data");
@@ -195,11 +204,14 @@ Deno.test("a backend whose streams are all in use gets another connection, up to
   const backends = new Backends(new ManualClock());
   const events: string[] = [];
   const send = () =>
-    backends.send({ address: `${HOST}:${listener.addr.port}`, protocol: "h2c" }, {
-      head: HEAD,
-      sink: recordingSink(events),
-      timeouts: { connectMillis: 5_000, readMillis: 60_000 },
-    });
+    backends.send(
+      { address: `${HOST}:${listener.addr.port}`, protocol: "h2c" },
+      {
+        head: HEAD,
+        sink: recordingSink(events),
+        timeouts: { connectMillis: 5_000, readMillis: 60_000 },
+      },
+    );
   for (let i = 1; i <= 128; i++) {
     await send();
     await until(() => events.length === i);

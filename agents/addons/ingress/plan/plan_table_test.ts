@@ -59,12 +59,16 @@ const { table } = planTable({
     // Younger than the first by its name.
     ingressOf("other", { "shop.example": [["/api", "Exact", "thief"]] }),
     ingressOf("back", {}, { defaultBackend: defaultTo("rest") }),
-    ingressOf("own-back", { "own.example": [["/a", "Prefix", "a"]] }, {
-      defaultBackend: defaultTo("b"),
-    }),
-    ingressOf("regex", { "regex.example": [["/v[0-9]+/x", "ImplementationSpecific", "v"]] }, {
-      annotations: { "nginx.ingress.kubernetes.io/use-regex": "true" },
-    }),
+    ingressOf(
+      "own-back",
+      { "own.example": [["/a", "Prefix", "a"]] },
+      { defaultBackend: defaultTo("b") },
+    ),
+    ingressOf(
+      "regex",
+      { "regex.example": [["/v[0-9]+/x", "ImplementationSpecific", "v"]] },
+      { annotations: { "nginx.ingress.kubernetes.io/use-regex": "true" } },
+    ),
   ],
 });
 
@@ -120,10 +124,10 @@ Deno.test("an Ingress is served if its class, its annotation or the default clas
     [of({}), false, true],
   ];
   for (const [ingress, isNow, isWithDefault] of cases) {
-    assert.deepEqual([isOurs(ingress, [CLASS]), isOurs(ingress, [byDefault])], [
-      isNow,
-      isWithDefault,
-    ]);
+    assert.deepEqual(
+      [isOurs(ingress, [CLASS]), isOurs(ingress, [byDefault])],
+      [isNow, isWithDefault],
+    );
   }
 });
 
@@ -143,26 +147,42 @@ const ANNOTATIONS: readonly (readonly [Record<string, string>, object, readonly 
   [{ "force-ssl-redirect": "true" }, { toHttps: true }, []],
   [{ "force-ssl-redirect": "yes" }, {}, [/must be "true" or "false"/]],
   [{ "backend-protocol": "FCGI" }, {}, [/^NotApplied: .*backend-protocol: must be HTTP/]],
-  [{ "temporal-redirect": "https://a.example/" }, {
-    redirect: { status: 302, url: "https://a.example/" },
-  }, []],
-  [{ "permanent-redirect": "https://a.example$request_uri" }, {
-    redirect: { status: 301, url: "https://a.example$request_uri" },
-  }, []],
+  [
+    { "temporal-redirect": "https://a.example/" },
+    { redirect: { status: 302, url: "https://a.example/" } },
+    [],
+  ],
+  [
+    { "permanent-redirect": "https://a.example$request_uri" },
+    { redirect: { status: 301, url: "https://a.example$request_uri" } },
+    [],
+  ],
   [{ "permanent-redirect": "https://a.example/$1" }, {}, [
     /the variable \$1 is not supported; not/,
   ]],
-  [{ affinity: "cookie", "session-cookie-expires": "172800" }, {
-    affinity: { cookie: "INGRESSCOOKIE", attributes: "Path=/; HttpOnly", expiresSeconds: 172_800 },
-  }, []],
+  [
+    { affinity: "cookie", "session-cookie-expires": "172800" },
+    {
+      affinity: {
+        cookie: "INGRESSCOOKIE",
+        attributes: "Path=/; HttpOnly",
+        expiresSeconds: 172_800,
+      },
+    },
+    [],
+  ],
   [{ affinity: "cookie", "session-cookie-expires": "soon" }, {}, [/must be a number of seconds/]],
   [{ "permanent-redirect": "/a\r\nset-cookie: x" }, {}, [/permanent-redirect: must be a URL/]],
-  [{ "auth-type": "basic", "auth-secret": "users" }, {
-    auth: {
-      realm: "Authentication Required",
-      users: new Map([["ann", "$apr1$abcdefgh$aQ26yFH6V5G5PJBY/utXg/"]]),
+  [
+    { "auth-type": "basic", "auth-secret": "users" },
+    {
+      auth: {
+        realm: "Authentication Required",
+        users: new Map([["ann", "$apr1$abcdefgh$aQ26yFH6V5G5PJBY/utXg/"]]),
+      },
     },
-  }, []],
+    [],
+  ],
   [{ "auth-type": "basic", "auth-secret": "shop/none" }, { refusal: "auth-type" }, [
     /there is no Secret none/,
   ]],

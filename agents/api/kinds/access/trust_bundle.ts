@@ -37,9 +37,11 @@ function validate(draft: KubeObject): FieldError[] {
   if (signerName) validateSigner(problems, "spec.signerName", signerName);
   const path = "spec.trustBundle";
   if (trustBundle.length > MAX_BUNDLE_BYTES) problems.tooLong(path, MAX_BUNDLE_BYTES);
-  else {for (const detail of checkBundle(trustBundle)) {
+  else {
+    for (const detail of checkBundle(trustBundle)) {
       problems.invalid(path, "<value omitted>", detail);
-    }}
+    }
+  }
   return problems.errors;
 }
 

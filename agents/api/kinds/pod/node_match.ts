@@ -39,10 +39,11 @@ export function nodeMatcher(spec: PodSpec): (node: Pick<Node, "metadata">) => bo
     }));
   return ({ metadata }) =>
     matchesLabels(labels, metadata.labels) &&
-    (terms === undefined || terms.some((term) =>
-      !term.isEmpty && matchesLabels(term.labels, metadata.labels) &&
-      matchesLabels(term.fields, { [NODE_NAME]: metadata.name! })
-    ));
+    (terms === undefined ||
+      terms.some((term) =>
+        !term.isEmpty && matchesLabels(term.labels, metadata.labels) &&
+        matchesLabels(term.fields, { [NODE_NAME]: metadata.name! })
+      ));
 }
 
 function requirementsOf(requirements: readonly NodeSelectorRequirement[]): ParsedLabelSelector {

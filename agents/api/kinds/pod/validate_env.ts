@@ -127,11 +127,13 @@ export function validateEnvFrom(
       const name = source[field]?.name;
       if (!name) problems.required(`${at}.${field}.name`);
       // A dash at the end is valid, as in prefixes of generated names.
-      else {problems.checkName(
+      else {
+        problems.checkName(
           `${at}.${field}.name`,
           name.replace(/-$/, "a"),
           checkDns1123Subdomain,
-        );}
+        );
+      }
     }
     if (named.length === 0) {
       problems.invalid(path, "", "must specify one of: `configMapRef` or `secretRef`");

@@ -74,9 +74,10 @@ const REFUSED: readonly (readonly [spec: Partial<PodSpec>, error: string])[] = [
     `${C}.resources: Forbidden: HugePages require cpu or memory`,
   ],
   [
-    withContainer({ resources: { requests: { cpu: "2" } } }, {
-      resources: { requests: { cpu: "1" } },
-    }),
+    withContainer(
+      { resources: { requests: { cpu: "2" } } },
+      { resources: { requests: { cpu: "1" } } },
+    ),
     'spec.resources.requests[cpu]: Invalid value: "1": must be greater than or equal to aggregate',
   ],
   // Volumes, mounts and environments.

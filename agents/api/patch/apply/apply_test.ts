@@ -280,23 +280,26 @@ Deno.test("update: recorded for a created object, but not for one without manage
 });
 
 Deno.test("update: the fast path for a new object finds the same fields as the comparison", () => {
-  const object = deployment({
-    replicas: 1,
-    selector: { matchLabels: { app: "x" } },
-    strategy: { type: "RollingUpdate", rollingUpdate: { maxSurge: 1 } },
-    template: {
-      metadata: { labels: { app: "x" } },
-      spec: {
-        containers: [{
-          name: "a",
-          resources: {},
-          ports: [{ containerPort: 80 }],
+  const object = deployment(
+    {
+      replicas: 1,
+      selector: { matchLabels: { app: "x" } },
+      strategy: { type: "RollingUpdate", rollingUpdate: { maxSurge: 1 } },
+      template: {
+        metadata: { labels: { app: "x" } },
+        spec: {
+          containers: [{
+            name: "a",
+            resources: {},
+            ports: [{ containerPort: 80 }],
+            securityContext: {},
+          }],
           securityContext: {},
-        }],
-        securityContext: {},
+        },
       },
     },
-  }, { labels: { a: "b" }, finalizers: ["x/a"], annotations: {} });
+    { labels: { a: "b" }, finalizers: ["x/a"], annotations: {} },
+  );
   const quick = update(null, object, "maker").metadata.managedFields;
   const slow =
     update(null, { ...object, metadata: { ...object.metadata, managedFields: [] } }, "maker")

@@ -81,9 +81,12 @@ async function prepare(api: RealApi) {
     stubPKCS10Request,
   };
   const create = (changes: object = {}) =>
-    api.ask("POST", REQUESTS, { metadata: { name: "r" }, spec: { ...spec, ...changes } }, {
-      user: nodeUser("n1"),
-    });
+    api.ask(
+      "POST",
+      REQUESTS,
+      { metadata: { name: "r" }, spec: { ...spec, ...changes } },
+      { user: nodeUser("n1") },
+    );
   return { create, status };
 }
 

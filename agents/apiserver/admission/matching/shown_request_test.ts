@@ -187,10 +187,15 @@ stageTest("a status is converted, a Scale is not", async ({ api, hook, reviews }
 
 stageTest("parameters have the version of paramKind", async ({ api, policy }) => {
   await api.ask("POST", pathOf("v2"), widget("v2", "bad", "limits"));
-  await policy("validating", "v2", {
-    paramKind: { apiVersion: "example.com/v3", kind: "Widget" },
-    validations: [{ expression: "params.spec.?three != object.spec.?two", message: "listed" }],
-  }, { paramRef: { name: "limits", parameterNotFoundAction: "Deny" } });
+  await policy(
+    "validating",
+    "v2",
+    {
+      paramKind: { apiVersion: "example.com/v3", kind: "Widget" },
+      validations: [{ expression: "params.spec.?three != object.spec.?two", message: "listed" }],
+    },
+    { paramRef: { name: "limits", parameterNotFoundAction: "Deny" } },
+  );
   assert.match((await api.ask("POST", pathOf("v2"), widget("v2", "bad"))).text, /request: listed/);
   assert.equal((await api.ask("POST", pathOf("v2"), widget("v2", "good"))).status, 201);
 });

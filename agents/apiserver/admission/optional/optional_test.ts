@@ -77,9 +77,12 @@ switched("ExtendedResourceToleration", async (api, isOn) => {
 });
 
 switched("PodNodeSelector", async (api, isOn) => {
-  await api.ask("PATCH", "/api/v1/namespaces/default", {
-    metadata: { annotations: { "scheduler.alpha.kubernetes.io/node-selector": "pool=a, x=y" } },
-  }, { headers: { "content-type": "application/merge-patch+json" } });
+  await api.ask(
+    "PATCH",
+    "/api/v1/namespaces/default",
+    { metadata: { annotations: { "scheduler.alpha.kubernetes.io/node-selector": "pool=a, x=y" } } },
+    { headers: { "content-type": "application/merge-patch+json" } },
+  );
   const { json } = await api.ask("POST", PODS, pod("p", { nodeSelector: { z: "1" } }));
   assert.deepEqual(json.spec.nodeSelector, isOn ? { pool: "a", x: "y", z: "1" } : { z: "1" });
   refusedIf(

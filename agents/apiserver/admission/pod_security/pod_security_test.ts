@@ -240,14 +240,19 @@ Deno.test("pod security: warnings, audit annotations and exemptions", async () =
   };
   const made = await api.ask("POST", "/apis/apps/v1/namespaces/soft/deployments", deployment);
   assert.deepEqual(warnings(made), [said]);
-  const quiet = await api.ask("POST", "/apis/apps/v1/namespaces/soft/deployments", {
-    ...deployment,
-    metadata: { name: "e" },
-  }, { user: { name: "trusted", groups: ["system:masters"] } });
+  const quiet = await api.ask(
+    "POST",
+    "/apis/apps/v1/namespaces/soft/deployments",
+    { ...deployment, metadata: { name: "e" } },
+    { user: { name: "trusted", groups: ["system:masters"] } },
+  );
   assert.deepEqual(warnings(quiet), []);
-  const stricter = await api.ask("PATCH", "/api/v1/namespaces/soft", {
-    metadata: { labels: { [label("enforce")]: "baseline" } },
-  }, { headers: { "content-type": "application/merge-patch+json" } });
+  const stricter = await api.ask(
+    "PATCH",
+    "/api/v1/namespaces/soft",
+    { metadata: { labels: { [label("enforce")]: "baseline" } } },
+    { headers: { "content-type": "application/merge-patch+json" } },
+  );
   assert.deepEqual(warnings(stricter), [
     '299 - "existing pods in namespace \\"soft\\" violate the new PodSecurity enforce level ' +
     '\\"baseline:latest\\""',

@@ -52,10 +52,12 @@ Deno.test("ResourceQuota: requests are charged until the limit, then rejected", 
 Deno.test("ResourceQuota: concurrent requests to two servers never exceed the limit", async () => {
   const one = await startRealApi();
   const two = await startRealApi({ store: one.store });
-  await existing(one, "q", { "count/configmaps": "25", configmaps: "40" }, {
-    "count/configmaps": "0",
-    configmaps: "0",
-  });
+  await existing(
+    one,
+    "q",
+    { "count/configmaps": "25", configmaps: "40" },
+    { "count/configmaps": "0", configmaps: "0" },
+  );
   const responses = await Promise.all(
     Array.from(
       { length: 60 },

@@ -19,11 +19,10 @@ Deno.test("AdmissionReview: any response is parsed or reported as malformed", ()
       assert.ok(["allowed", "denied", "malformed"].includes(verdict.kind));
       if (verdict.kind !== "denied") return;
       const { message, reason, code } = verdict.refusal;
-      assert.deepEqual([typeof message, typeof reason, typeof code], [
-        "string",
-        "string",
-        "number",
-      ]);
+      assert.deepEqual(
+        [typeof message, typeof reason, typeof code],
+        ["string", "string", "number"],
+      );
     }),
     { numRuns: 300 },
   );

@@ -256,9 +256,12 @@ hookTest(
       metadata: { name: "d" },
       spec: { selector: { matchLabels: { a: "b" } }, template },
     });
-    await api.ask("PATCH", `${deployments}/d/scale`, { spec: { replicas: 4 } }, {
-      headers: { "content-type": "application/merge-patch+json" },
-    });
+    await api.ask(
+      "PATCH",
+      `${deployments}/d/scale`,
+      { spec: { replicas: 4 } },
+      { headers: { "content-type": "application/merge-patch+json" } },
+    );
     await api.ask("POST", PODS, podNamed("p"));
     await api.ask("POST", `${PODS}/p/binding`, {
       metadata: { name: "p" },
@@ -325,9 +328,12 @@ hookTest("webhooks: an invalid response is handled by failurePolicy", ({ name })
     );
     assert.match(response.json.message, expected);
   }
-  await api.ask("PATCH", `${GROUP}/validatingwebhookconfigurations/c`, {
-    webhooks: [{ name: "h0.example.com", failurePolicy: "Ignore" }],
-  }, { headers: { "content-type": "application/strategic-merge-patch+json" } });
+  await api.ask(
+    "PATCH",
+    `${GROUP}/validatingwebhookconfigurations/c`,
+    { webhooks: [{ name: "h0.example.com", failurePolicy: "Ignore" }] },
+    { headers: { "content-type": "application/strategic-merge-patch+json" } },
+  );
   for (const name of Object.keys(BAD_RESPONSES)) {
     const response = await create(api, name);
     assert.equal(response.status, 201, response.text);
@@ -399,10 +405,12 @@ hookTest("mutating webhook: rejects invalid patches", ({ name, operation }) => {
     assert.match(response.json.message, expected);
   }
   // A webhook can't change a name that the URL has.
-  const applied = await api.ask("PATCH", `${MAPS}/self?fieldManager=m`, {
-    ...map("self"),
-    ...{ apiVersion: "v1", kind: "ConfigMap" },
-  }, { headers: { "content-type": "application/apply-patch+yaml" } });
+  const applied = await api.ask(
+    "PATCH",
+    `${MAPS}/self?fieldManager=m`,
+    { ...map("self"), ...{ apiVersion: "v1", kind: "ConfigMap" } },
+    { headers: { "content-type": "application/apply-patch+yaml" } },
+  );
   assert.equal(applied.json.metadata.name, "self");
   assert.equal((await api.ask("PUT", `${MAPS}/self`, map("self"))).json.metadata.name, "self");
   assert.match((await api.ask("DELETE", `${MAPS}/self`)).json.message, /attempted to modify/);
@@ -624,9 +632,12 @@ Deno.test("a webhook can write the object of a retry, even if its own write has 
   await using stack = new AsyncDisposableStack();
   const api = stack.adopt(await startRealApi(), (api) => api.close());
   const add = (key: string) =>
-    api.ask("PATCH", `${MAPS}/m`, { data: { [key]: "" } }, {
-      headers: { "content-type": "application/merge-patch+json" },
-    });
+    api.ask(
+      "PATCH",
+      `${MAPS}/m`,
+      { data: { [key]: "" } },
+      { headers: { "content-type": "application/merge-patch+json" } },
+    );
   // For the write of a key: the key that the webhook writes during each attempt.
   const nested: Record<string, string[]> = { a: ["b", "c"], c: ["d"] };
   const hook = await startWebhookServer(async ({ object, oldObject }) => {

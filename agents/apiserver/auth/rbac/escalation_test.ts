@@ -82,11 +82,10 @@ Deno.test("privilege escalation: a namespace admin can grant only its own permis
       [
         "PATCH",
         `${roles}/r`,
-        [{ op: "add", path: "/rules/0/verbs/-", value: "deletecollection" }, {
-          op: "add",
-          path: "/rules/0/resources/-",
-          value: "nodes",
-        }],
+        [
+          { op: "add", path: "/rules/0/verbs/-", value: "deletecollection" },
+          { op: "add", path: "/rules/0/resources/-", value: "nodes" },
+        ],
         "application/json-patch+json",
       ],
       ["PATCH", `${roles}/r`, { rules: [rule(["*"], ["*"])] }, "application/merge-patch+json"],
@@ -473,9 +472,12 @@ Deno.test("access reviews: validated as documented, and don't reveal permissions
   withApi(async (api) => {
     const path = (kind: string) => `/apis/authorization.k8s.io/v1/${kind}`;
     const pods = { verb: "list", resource: "pods", namespace: "default" };
-    const own = await api.ask("POST", path("selfsubjectaccessreviews"), {
-      spec: { resourceAttributes: pods },
-    }, { user: EVE });
+    const own = await api.ask(
+      "POST",
+      path("selfsubjectaccessreviews"),
+      { spec: { resourceAttributes: pods } },
+      { user: EVE },
+    );
     assert.deepEqual(own.json.status, { allowed: false });
     await refused(api, EVE, [
       ["POST", path("subjectaccessreviews"), { spec: { user: "bob", resourceAttributes: pods } }],

@@ -174,9 +174,12 @@ apiTest("access reviews: return the permissions of a user", async (api) => {
     binding("r", "ClusterRole/view", userSubject("ann")),
   ));
   const ask = async (resourceAttributes: Record<string, string>) => {
-    const { json } = await api.ask("POST", `${reviews}/selfsubjectaccessreviews`, {
-      spec: { resourceAttributes },
-    }, { user });
+    const { json } = await api.ask(
+      "POST",
+      `${reviews}/selfsubjectaccessreviews`,
+      { spec: { resourceAttributes } },
+      { user },
+    );
     return json.status;
   };
   assert.deepEqual(await ask({ verb: "get", resource: "pods", namespace: "default" }), {
@@ -184,9 +187,12 @@ apiTest("access reviews: return the permissions of a user", async (api) => {
     reason: 'RBAC: allowed by RoleBinding "r/default" of ClusterRole "view" to User "ann"',
   });
   assert.deepEqual(await ask({ verb: "get", resource: "pods" }), { allowed: false });
-  const rules = await api.ask("POST", `${reviews}/selfsubjectrulesreviews`, {
-    spec: { namespace: "default" },
-  }, { user });
+  const rules = await api.ask(
+    "POST",
+    `${reviews}/selfsubjectrulesreviews`,
+    { spec: { namespace: "default" } },
+    { user },
+  );
   assert.equal(rules.json.status.incomplete, false);
   assert.ok(
     rules.json.status.resourceRules.some((one: PolicyRule) => one.resources!.includes("pods")),

@@ -381,11 +381,10 @@ Deno.test("authorization webhook: sends the client certificate or token of its k
     assert.equal((await webhook.decide(ASKED)).allowed, true);
     webhook.close();
     const [{ authorization, client, path }] = hook.seen;
-    assert.deepEqual([path, client, authorization], [
-      "/judge?timeout=30s",
-      "kube-apiserver",
-      "Bearer secret",
-    ]);
+    assert.deepEqual(
+      [path, client, authorization],
+      ["/judge?timeout=30s", "kube-apiserver", "Bearer secret"],
+    );
   }, ca.certificate);
 });
 

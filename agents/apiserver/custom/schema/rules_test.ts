@@ -56,9 +56,13 @@ Deno.test("rules: self == oldSelf compares content that rules can't read", () =>
     [{ type: "object", additionalProperties: OPEN }, { a: 1 }, { a: "1" }],
     [object({ "1st": TEXT }), { "1st": "a" }, { "1st": "b" }],
     [{ ...TEXT, nullable: true }, null, "a"],
-    [list(object({ "a-b": TEXT }), keyed("a-b")), [{ "a-b": "x" }, { "a-b": "y" }], [{
-      "a-b": "x",
-    }]],
+    [
+      list(object({ "a-b": TEXT }), keyed("a-b")),
+      [{ "a-b": "x" }, { "a-b": "y" }],
+      [{
+        "a-b": "x",
+      }],
+    ],
     [
       { type: "object", "x-kubernetes-embedded-resource": true },
       pod({ labels: { a: "1" } }),

@@ -53,14 +53,17 @@ export class SocketInput {
 
   constructor(socket: WebSocket) {
     this.#socket = socket;
-    this.readable = new ReadableStream({
-      start: (controller) => void (this.#controller = controller),
-      pull: () => socket.resume(),
-      cancel: () => {
-        this.#isEnded = true;
-        socket.resume();
+    this.readable = new ReadableStream(
+      {
+        start: (controller) => void (this.#controller = controller),
+        pull: () => socket.resume(),
+        cancel: () => {
+          this.#isEnded = true;
+          socket.resume();
+        },
       },
-    }, { highWaterMark: HIGH_BYTES, size: (chunk) => chunk.length });
+      { highWaterMark: HIGH_BYTES, size: (chunk) => chunk.length },
+    );
   }
 
   push(bytes: Uint8Array): void {

@@ -47,10 +47,12 @@ apiTest(
   "watches: not compressed without initial events, if the client declines, or over loopback",
   async (api) => {
     for (
-      const [query, encoding, address] of [[WATCH_LIST, "gzip", "127.0.0.1"], ["", "gzip"], [
-        WATCH_LIST,
-        "br",
-      ], [WATCH_LIST, "gzip;q=0"]]
+      const [query, encoding, address] of [
+        [WATCH_LIST, "gzip", "127.0.0.1"],
+        ["", "gzip"],
+        [WATCH_LIST, "br"],
+        [WATCH_LIST, "gzip;q=0"],
+      ]
     ) {
       const { stream, isGzip } = await watch(api, query, encoding, address);
       stream.close();

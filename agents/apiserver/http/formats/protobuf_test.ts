@@ -74,11 +74,11 @@ Deno.test("protobuf: stored bytes with the revision equal a full encoding, in ea
       assert.deepEqual(storedProtobuf(configMaps, stored), protobufOf(object));
       const parts = envelopeParts(stored.protobuf, 1234, "MODIFIED");
       assert.deepEqual(joinBytes(parts), objectFrame("MODIFIED", object));
-      const list = await listProtobuf(configMaps, {
-        items: [stored],
-        metadata: {},
-        isPartial: false,
-      }, {});
+      const list = await listProtobuf(
+        configMaps,
+        { items: [stored], metadata: {}, isPartial: false },
+        {},
+      );
       const whole = { apiVersion: "v1", kind: "ConfigMapList", items: [object] };
       assert.deepEqual(joinBytes([...list.chunks]), protobufOf(whole));
     }

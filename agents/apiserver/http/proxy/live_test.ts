@@ -160,9 +160,10 @@ async function* bodyOf(answered: Promise<IncomingMessage>): AsyncGenerator<Uint8
 
 const overHttp2: Open = ({ port, tls }, method, path, headers = {}) => {
   const session = connectHttp2(`https://127.0.0.1:${port}`, tls);
-  const exchange = session.request({ ":method": method, ":path": path, ...headers }, {
-    endStream: false,
-  });
+  const exchange = session.request(
+    { ":method": method, ":path": path, ...headers },
+    { endStream: false },
+  );
   const answered = once(exchange, "response").then(([head]) => head);
   exchange.on("close", () => session.close());
   return {

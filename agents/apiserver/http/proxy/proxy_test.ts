@@ -36,18 +36,21 @@ function webServer(requests: string[]): KubeletPort {
       if (port === 1) return Promise.reject(new Error("connection refused"));
       const { readable, writable } = new TransformStream<Uint8Array, Uint8Array>();
       const response = writable.getWriter();
-      const sink = new WritableStream<Uint8Array>({
-        async write(bytes) {
-          const text = new TextDecoder().decode(bytes);
-          if (!text.includes(" HTTP/1.1\r\n")) return;
-          const [method, path] = text.split(" ");
-          requests.push(`${request.pod.metadata.name}:${port} ${method} ${path}`);
-          for (const piece of responses[path].match(/[^]{1,7}/g)!) {
-            await response.write(encode(piece)).catch(() => {});
-          }
-          await response.close().catch(() => {});
+      const sink = new WritableStream<Uint8Array>(
+        {
+          async write(bytes) {
+            const text = new TextDecoder().decode(bytes);
+            if (!text.includes(" HTTP/1.1\r\n")) return;
+            const [method, path] = text.split(" ");
+            requests.push(`${request.pod.metadata.name}:${port} ${method} ${path}`);
+            for (const piece of responses[path].match(/[^]{1,7}/g)!) {
+              await response.write(encode(piece)).catch(() => {});
+            }
+            await response.close().catch(() => {});
+          },
         },
-      }, { highWaterMark: 10 });
+        { highWaterMark: 10 },
+      );
       return Promise.resolve({ readable, writable: sink });
     },
   };

@@ -74,9 +74,12 @@ apiTest("apply: creates an object with defaults, a second apply changes nothing"
 
 apiTest("apply: conflicts name manager, version and field; force takes the field", async (api) => {
   await apply(api, "kubectl", yaml(2));
-  await api.ask("PATCH", `${WEB}?fieldManager=scaler`, { spec: { replicas: 5 } }, {
-    headers: { "content-type": "application/merge-patch+json" },
-  });
+  await api.ask(
+    "PATCH",
+    `${WEB}?fieldManager=scaler`,
+    { spec: { replicas: 5 } },
+    { headers: { "content-type": "application/merge-patch+json" } },
+  );
   const refused = await apply(api, "kubectl", yaml(3));
   assert.equal(refused.status, 409);
   assert.equal(
@@ -146,10 +149,11 @@ apiTest(
       "application/merge-patch+json",
     ] as const;
     const writeStatus = (replicas: number) =>
-      client.patch(deployments, { ...place, subresource: "status" }, {
-        type,
-        body: { status: { replicas } },
-      });
+      client.patch(
+        deployments,
+        { ...place, subresource: "status" },
+        { type, body: { status: { replicas } } },
+      );
     const managers = async () => entries((await api.ask("GET", WEB)).json);
     const template = { metadata: { labels: { app: "web" } }, spec: podNamed("x").spec };
     const spec = { replicas: 2, selector: { matchLabels: { app: "web" } }, template };
@@ -214,9 +218,12 @@ apiTest("apply: rejects an invalid configuration", async (api) => {
 
 apiTest("managedFields: reset by a client's request", async (api) => {
   await apply(api, "kubectl", yaml(2));
-  const response = await api.ask("PATCH", WEB, { metadata: { managedFields: [{}] } }, {
-    headers: { "content-type": "application/merge-patch+json" },
-  });
+  const response = await api.ask(
+    "PATCH",
+    WEB,
+    { metadata: { managedFields: [{}] } },
+    { headers: { "content-type": "application/merge-patch+json" } },
+  );
   assert.equal(response.status, 200, response.text);
   assert.equal(response.json.metadata.managedFields, undefined);
 });

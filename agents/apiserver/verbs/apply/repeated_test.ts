@@ -63,10 +63,10 @@ apiTest("apply: both versions of an autoscaler have the same target", async (api
   const target = { type: "Utilization", averageUtilization: 70 };
   const metrics = [{ type: "Resource", resource: { name: "cpu", target } }];
   const { status, json } = await apply(api, "other", autoscaler("v2", { metrics }));
-  assert.deepEqual([status, json.details.causes[0].field], [
-    409,
-    ".spec.targetCPUUtilizationPercentage",
-  ]);
+  assert.deepEqual(
+    [status, json.details.causes[0].field],
+    [409, ".spec.targetCPUUtilizationPercentage"],
+  );
   await apply(api, "other&force=true", autoscaler("v2", { metrics }));
   const last = await apply(api, "git", autoscaler("v1", {}));
   assert.equal(last.json.spec.targetCPUUtilizationPercentage, 70);

@@ -7,12 +7,12 @@ const PODS = "/api/v1/namespaces/default/pods";
 apiTest("apply: a pod keeps its QoS class when the last owner releases its status", async (api) => {
   assert.equal((await api.ask("POST", PODS, podNamed("p"))).status, 201);
   const apply = (fields: object) =>
-    api.ask("PATCH", `${PODS}/p/status?fieldManager=m`, {
-      apiVersion: "v1",
-      kind: "Pod",
-      metadata: { name: "p" },
-      ...fields,
-    }, { headers: { "content-type": "application/apply-patch+yaml" } });
+    api.ask(
+      "PATCH",
+      `${PODS}/p/status?fieldManager=m`,
+      { apiVersion: "v1", kind: "Pod", metadata: { name: "p" }, ...fields },
+      { headers: { "content-type": "application/apply-patch+yaml" } },
+    );
   await apply({ status: { message: "x" } });
   const { json, status, text } = await apply({});
   assert.equal(status, 200, text);

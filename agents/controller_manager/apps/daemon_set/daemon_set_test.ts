@@ -361,14 +361,17 @@ Deno.test("daemon set: of two pods on a node the older one is kept, and pods of 
 
 Deno.test("daemon set: the status counts pods by state", async () => {
   const stage = await new Stage(2, { minReadySeconds: 5 }).plan();
-  assert.deepEqual({ ...stage.set.status }, {
-    observedGeneration: 1,
-    desiredNumberScheduled: 2,
-    currentNumberScheduled: 0,
-    numberMisscheduled: 0,
-    numberReady: 0,
-    numberUnavailable: 2,
-  });
+  assert.deepEqual(
+    { ...stage.set.status },
+    {
+      observedGeneration: 1,
+      desiredNumberScheduled: 2,
+      currentNumberScheduled: 0,
+      numberMisscheduled: 0,
+      numberReady: 0,
+      numberUnavailable: 2,
+    },
+  );
   await stage.ready().plan();
   const { numberReady, numberAvailable, numberUnavailable } = stage.set.status!;
   assert.deepEqual([numberReady, numberAvailable, numberUnavailable], [2, undefined, 2]);

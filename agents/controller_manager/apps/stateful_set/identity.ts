@@ -119,7 +119,7 @@ export function withIdentity(set: StatefulSet, pod: Pod): Pod {
   const ordinal = ordinalOf(pod);
   const hasClaims = [...claimNames(set, ordinal)].every(([name, claim]) =>
     pod.spec.volumes?.find((volume) => volume.name === name)?.persistentVolumeClaim?.claimName ===
-      claim
+    claim
   );
   const { name = "", labels } = pod.metadata;
   if (hasClaims && labels?.[POD_NAME_LABEL] === name) return pod;

@@ -457,10 +457,13 @@ Deno.test("stateful set: a claim that can't be created is reported in an event f
   );
   assert.ok(batch.kind === "batch");
   const { failure, consequence } = batch.writes[0].announce!;
-  assert.deepEqual([failure!.message, consequence!.message], [
-    "Create Claim data-web-0 for Pod web-0 in StatefulSet web failed error: {error}",
-    "Create Pod web-0 in StatefulSet web failed error: failed to create PVC data-web-0: {error}",
-  ]);
+  assert.deepEqual(
+    [failure!.message, consequence!.message],
+    [
+      "Create Claim data-web-0 for Pod web-0 in StatefulSet web failed error: {error}",
+      "Create Pod web-0 in StatefulSet web failed error: failed to create PVC data-web-0: {error}",
+    ],
+  );
 });
 
 Deno.test("stateful set: without maxUnavailable, Parallel waits while any updated pod is unavailable", async () => {

@@ -204,10 +204,11 @@ Deno.test("a volume whose detachment has begun is not listed for a new pod", asy
   await one.pod("old", "n1");
   const [{ metadata: { name } }] = one.world.api.all("volumeattachments");
   const finalize = (finalizers: readonly string[]) =>
-    one.client.patch(volumeAttachments, { name: name! }, {
-      type: MERGE,
-      body: { metadata: { finalizers } },
-    });
+    one.client.patch(
+      volumeAttachments,
+      { name: name! },
+      { type: MERGE, body: { metadata: { finalizers } } },
+    );
   await finalize(["external-attacher/disk"]);
   await one.answer({ attached: true });
   await one.remove("old");

@@ -109,13 +109,17 @@ class History {
     const { namespace, name, uid } = claim.metadata;
     const { resourceVersion } = volume.metadata;
     const annotations = { "pv.kubernetes.io/bound-by-controller": "yes" };
-    await this.#client.patch(persistentVolumes, { name: nameOf(volume) }, {
-      type: "application/merge-patch+json",
-      body: {
-        metadata: { resourceVersion, annotations },
-        spec: { claimRef: { namespace, name, uid } },
+    await this.#client.patch(
+      persistentVolumes,
+      { name: nameOf(volume) },
+      {
+        type: "application/merge-patch+json",
+        body: {
+          metadata: { resourceVersion, annotations },
+          spec: { claimRef: { namespace, name, uid } },
+        },
       },
-    });
+    );
   }
 
   /** Provisions volumes for claims, and deletes them after their release. */

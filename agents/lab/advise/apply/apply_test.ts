@@ -122,13 +122,16 @@ Deno.test("fields of a client-side apply are removed if the manifest lacks them"
 Deno.test("a rollout whose pods can't be created or started does not succeed", async () => {
   const container = { name: "c", image: "app:1", envFrom: [{ configMapRef: { name: "none" } }] };
   const bare = (name: string, spec: object) => objectOf("v1", "Pod", name, { spec });
-  const { succeeds, rollouts, caveats, pods } = await adviceFor([], [
-    deployment("account", 1, podSpec(1, { serviceAccountName: "none" })),
-    deployment("full", 2, podSpec(3, { nodeName: "b" })),
-    deployment("config", 1, { containers: [container] }),
-    bare("large", podSpec(5, { nodeName: "a" })),
-    bare("nowhere", podSpec(1, { nodeName: "none" })),
-  ]);
+  const { succeeds, rollouts, caveats, pods } = await adviceFor(
+    [],
+    [
+      deployment("account", 1, podSpec(1, { serviceAccountName: "none" })),
+      deployment("full", 2, podSpec(3, { nodeName: "b" })),
+      deployment("config", 1, { containers: [container] }),
+      bare("large", podSpec(5, { nodeName: "a" })),
+      bare("nowhere", podSpec(1, { nodeName: "none" })),
+    ],
+  );
   assert(!succeeds);
   assert.deepEqual(rollouts.map(({ state }) => state), Array(5).fill("stalled"));
   const details = [
@@ -149,9 +152,10 @@ Deno.test("a rollout names the StorageClass that it lacks, and the Secrets that 
     { name: "d", ephemeral: { volumeClaimTemplate: { spec } } },
     { name: "p", projected: { sources: [{ secret: { name: "tls" } }] } },
   ];
-  const { rollouts, caveats } = await adviceFor([], [
-    deployment("web", 1, podSpec(1, { volumes })),
-  ]);
+  const { rollouts, caveats } = await adviceFor(
+    [],
+    [deployment("web", 1, podSpec(1, { volumes }))],
+  );
   assert.match(rollouts[0].detail, /storageclass "fast" not found$/);
   assert.match(
     caveats.join(),
@@ -163,16 +167,19 @@ const MOUNTING = [{ name: "i", image: "i", volumeMounts: [{ name: "v", mountPath
 
 Deno.test("a rollout succeeds with objects that follow it, and with its own new budget", async () => {
   const volumes = [{ name: "v", configMap: { name: "web", items: [{ key: "k", path: "k" }] } }];
-  const { report, budgets } = await adviceFor([], [
-    budget("web", { maxUnavailable: 1 }),
-    deployment(
-      "web",
-      3,
-      podSpec(1, { serviceAccountName: "web", volumes, initContainers: MOUNTING }),
-    ),
-    objectOf("v1", "ServiceAccount", "web"),
-    objectOf("v1", "ConfigMap", "web", { data: { k: "v" } }),
-  ]);
+  const { report, budgets } = await adviceFor(
+    [],
+    [
+      budget("web", { maxUnavailable: 1 }),
+      deployment(
+        "web",
+        3,
+        podSpec(1, { serviceAccountName: "web", volumes, initContainers: MOUNTING }),
+      ),
+      objectOf("v1", "ServiceAccount", "web"),
+      objectOf("v1", "ConfigMap", "web", { data: { k: "v" } }),
+    ],
+  );
   assert.deepEqual([report.summary[0], budgets], ["The change succeeds.", []]);
 });
 
@@ -212,10 +219,10 @@ Deno.test("for a Job that waits for another one, the report states when the simu
 Deno.test("a CronJob and a claim without its class are named as not shown to work", async () => {
   const resources = { requests: { storage: "1Gi" } };
   const spec = { storageClassName: "fast", accessModes: ["ReadWriteOnce"], resources };
-  const { caveats } = await adviceFor([], [
-    cronJob("nightly", "0 3 * * *"),
-    objectOf("v1", "PersistentVolumeClaim", "data", { spec }),
-  ]);
+  const { caveats } = await adviceFor(
+    [],
+    [cronJob("nightly", "0 3 * * *"), objectOf("v1", "PersistentVolumeClaim", "data", { spec })],
+  );
   assert.deepEqual(caveats, [
     "no Job of CronJob default/nightly was tried; balsa advise fit tries one",
     "PersistentVolumeClaim default/data is not bound: the copy has no StorageClass fast",
@@ -224,9 +231,10 @@ Deno.test("a CronJob and a claim without its class are named as not shown to wor
 
 Deno.test("a workload whose pods wait on their nodes has that cause", async () => {
   const volumes = [{ name: "v", configMap: { name: "absent" } }];
-  const { workloads } = await adviceFor([], [
-    deployment("web", 1, podSpec(1, { volumes, initContainers: MOUNTING })),
-  ]);
+  const { workloads } = await adviceFor(
+    [],
+    [deployment("web", 1, podSpec(1, { volumes, initContainers: MOUNTING }))],
+  );
   assert.match(workloads[0].cause, /FailedMount/);
   assert.equal(workloads[0].pods, "1 waiting");
 });
@@ -363,10 +371,13 @@ Deno.test("objects that kubectl apply rejects for their size, or can reject, are
     caveats.join("\n"),
     /^ConfigMap default\/old has a resourceV.*\nSecrets are [^\n]*$/,
   );
-  const { rejected } = await adviceFor([], [
-    map("html", { data: { a: "<p>".repeat(25_000) } }),
-    map("mistyped", { metadata: { annotations: "text" } }),
-  ]);
+  const { rejected } = await adviceFor(
+    [],
+    [
+      map("html", { data: { a: "<p>".repeat(25_000) } }),
+      map("mistyped", { metadata: { annotations: "text" } }),
+    ],
+  );
   assert.match(rejected.map((it) => it.message).join("\n"), /without --server-side\n.*annotations/);
 });
 

@@ -49,10 +49,10 @@ export function figuresOf(
     const window = longest / WINDOWS;
     figures.set("throughput", lines("Throughput", axis, "pods/s", (it) => ratesOf(it, window)));
   }
-  const parts = [["scheduler", "scheduler_cpu_micros"], [
-    "control plane",
-    "control_plane_cpu_micros",
-  ]]
+  const parts = [
+    ["scheduler", "scheduler_cpu_micros"],
+    ["control plane", "control_plane_cpu_micros"],
+  ]
     .flatMap(([name, wanted]) =>
       compared.filter(({ metric }) => metric.name === wanted).map(({ cells }) => ({ name, cells }))
     );

@@ -67,9 +67,11 @@ export class ObjectWriter {
     const object: KubeObject = { ...template, metadata };
     const created = await this.#client.create(resource, object);
     if (!setsStatus) return created;
-    return this.#client.update(resource, { ...created, status: object.status }, {
-      subresource: "status",
-    });
+    return this.#client.update(
+      resource,
+      { ...created, status: object.status },
+      { subresource: "status" },
+    );
   }
 
   /** Replaces an object whatever its version, and then its status. */

@@ -136,9 +136,10 @@ Deno.test("the pods of manifests get their LimitRanges and RuntimeClasses, or th
   };
   const plain = { containers: [{ name: "c", image: "i" }], runtimeClassName: "sandbox" };
   const { containers: [{ resources }], overhead, nodeSelector } = specOf(plain);
-  assert.deepEqual([resources.requests, overhead, nodeSelector], [{ cpu: "2" }, { cpu: "1" }, {
-    kata: "yes",
-  }]);
+  assert.deepEqual(
+    [resources.requests, overhead, nodeSelector],
+    [{ cpu: "2" }, { cpu: "1" }, { kata: "yes" }],
+  );
   const large = [{ name: "c", image: "i", resources: { limits: { cpu: "3" } } }];
   assert.throws(() => specOf({ containers: large }), /Pod p: maximum cpu usage per Container is 2/);
   assert.throws(() => specOf({ ...plain, runtimeClassName: "x" }), /RuntimeClass x is missing/);

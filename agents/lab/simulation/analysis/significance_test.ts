@@ -17,11 +17,13 @@ import { holm, studentTail } from "./significance.ts";
 import { rankingsOf } from "../../experiment/ranking.ts";
 
 Deno.test("p-values match the table of Student's t", () => {
-  const table = [[12.706, 1, 0.05], [9.925, 2, 0.01], [2.262, 9, 0.05], [4.781, 9, 0.001], [
-    1.697,
-    30,
-    0.1,
-  ]];
+  const table = [
+    [12.706, 1, 0.05],
+    [9.925, 2, 0.01],
+    [2.262, 9, 0.05],
+    [4.781, 9, 0.001],
+    [1.697, 30, 0.1],
+  ];
   for (const [t, degrees, p] of table) {
     assert(Math.abs(studentTail(t, degrees) / p - 1) < 1e-3, `${t}`);
   }
@@ -90,10 +92,13 @@ Deno.test("a ranking is checked on other workloads; only significant reversals c
   );
   const [, same, swapped, level] = rankingsOf(new Map(workloads), UNSCHEDULABLE);
   assert.deepEqual(same, { workload: "same", ranks: [1, 2, 3], tau: 1, reversals: [] });
-  assert.deepEqual([swapped.ranks, swapped.tau, swapped.reversals], [[1, 3, 2], 1 / 3, [[
-    "p2",
-    "p1",
-  ]]]);
+  assert.deepEqual(
+    [swapped.ranks, swapped.tau, swapped.reversals],
+    [[1, 3, 2], 1 / 3, [[
+      "p2",
+      "p1",
+    ]]],
+  );
   assert.deepEqual([level.ranks, level.reversals], [[1, 3, 2], []]);
 });
 

@@ -51,9 +51,18 @@ function replaced(value: unknown, [key, ...rest]: readonly string[], by: unknown
 const PLACES = OBJECTS.flatMap((object) => [...placesIn(object)].map((path) => ({ object, path })));
 
 Deno.test("a manifest with random values is read, or skipped with a reason", () => {
-  const anything = fc.constantFrom<unknown>(null, "", "x", -1, 1e30, true, [], [null], {}, {
-    a: 1,
-  });
+  const anything = fc.constantFrom<unknown>(
+    null,
+    "",
+    "x",
+    -1,
+    1e30,
+    true,
+    [],
+    [null],
+    {},
+    { a: 1 },
+  );
   fc.assert(
     fc.property(fc.constantFrom(...PLACES), anything, ({ object, path }, by) => {
       const text = JSON.stringify(replaced(object, path, by));

@@ -60,13 +60,15 @@ Deno.test("the default speed as a model changes no result of a baseline", () =>
       fc.constantFrom("best-fit", "srtf", "easy-backfill", "conservative-backfill"),
       async (jobs, policy) => {
         const rows = jobs.flatMap(([arrival, length, size], job) =>
-          Array.from({ length: size }, (_, at) =>
-            `p${job}-${at},${arrival},${arrival + length + at},g${job}`)
+          Array.from(
+            { length: size },
+            (_, at) => `p${job}-${at},${arrival},${arrival + length + at},g${job}`,
+          )
         );
-        const workload = await ownWorkload(["sn,cpu_milli", "a,2000", "b,2000"], [
-          `${TIMES},gang`,
-          ...rows,
-        ]);
+        const workload = await ownWorkload(
+          ["sn,cpu_milli", "a,2000", "b,2000"],
+          [`${TIMES},gang`, ...rows],
+        );
         const linear = await simulate(
           workload,
           policy,
@@ -254,11 +256,10 @@ Deno.test("the values of a parameter are read as they were written", () => {
 });
 
 Deno.test("a speed can depend on the GPUs that a job has", async () => {
-  const workload = await ownWorkload(["sn,cpu_milli,gpu,speeds", "a,4000,3,1|2|4"], [
-    `${TIMES},num_gpu`,
-    "p,0,400,1",
-    "q,0,400,1",
-  ]);
+  const workload = await ownWorkload(
+    ["sn,cpu_milli,gpu,speeds", "a,4000,3,1|2|4"],
+    [`${TIMES},num_gpu`, "p,0,400,1", "q,0,400,1"],
+  );
   const model = `speed: (job, [node]) => Number(node.labels.speeds.split("|")[job.gpus[0][0]])`;
   for (const policy of ["default", "fifo"]) {
     assert.deepEqual(endsOf(await simulate(workload, policy, model)), [400, 200], policy);

@@ -63,14 +63,17 @@ Deno.test("a policy that blocks is run a second time, and then fails", async () 
   process.cpuUsage = () => ({ user: 0, system: 0 });
   try {
     const [policy] = await findPolicySources([path]);
-    const { problem } = await runTask({
-      trace: {
-        nodes: [{ ...EMPTY_NODE, name: "a", allowedPods: 1 }],
-        pods: [{ name: "p", spec: EMPTY_SPEC, arrivalMillis: 0, durationMillis: 500 }],
+    const { problem } = await runTask(
+      {
+        trace: {
+          nodes: [{ ...EMPTY_NODE, name: "a", allowedPods: 1 }],
+          pods: [{ name: "p", spec: EMPTY_SPEC, arrivalMillis: 0, durationMillis: 500 }],
+        },
+        ...{ policies: [policy], seeds: [1], demandPercent: null, scale: 1 },
+        ...{ stepLimitMillis: 500, isQuiet: true },
       },
-      ...{ policies: [policy], seeds: [1], demandPercent: null, scale: 1 },
-      ...{ stepLimitMillis: 500, isQuiet: true },
-    }, { policy, seed: 1 });
+      { policy, seed: 1 },
+    );
     assert.match(problem, /more than 0.5 s; check the policy for a call that blocks/);
     assert(counter.starts <= 2);
   } finally {

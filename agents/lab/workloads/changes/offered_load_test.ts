@@ -15,9 +15,9 @@ type Pod = readonly [gpus: number, arrival: number, duration: number | null, gan
 function workloadOf(nodes: readonly number[], pods: readonly Pod[]): Workload {
   const builder = new WorkloadBuilder();
   nodes.forEach((count, at) =>
-    builder.addNode(nodeOf(`n${at}`, { cpuMilli: 64_000, memoryBytes: 1e12 }, {
-      gpus: { count, model: "" },
-    }))
+    builder.addNode(
+      nodeOf(`n${at}`, { cpuMilli: 64_000, memoryBytes: 1e12 }, { gpus: { count, model: "" } }),
+    )
   );
   pods.forEach(([gpus, arrival, duration, gang], at) =>
     builder.addPod({

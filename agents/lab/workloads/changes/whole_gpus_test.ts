@@ -19,14 +19,12 @@ spec:
 `;
 
 const nodesWith = (gpus: number) =>
-  [0, 1].map((at) =>
-    `---
+  [0, 1].map((at) => `---
 apiVersion: v1
 kind: Node
 metadata: {name: n${at}, labels: {nvidia.com/gpu.product: T4}}
 status: {allocatable: {cpu: "8", memory: 8Gi, pods: "110", nvidia.com/gpu: "${gpus}"}}
-`
-  ).join("");
+`).join("");
 
 /** @param table of nodes */
 async function pack(manifests: string, table?: string): Promise<RunResult> {

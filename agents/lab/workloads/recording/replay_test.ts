@@ -19,13 +19,10 @@ function pod(
 ): RecordedEvent[] {
   const requests = { ...EMPTY_SPEC.requests, cpuMilli: 1000 * cpus };
   const spec = { ...EMPTY_SPEC, requests, nonzeroCpuMilli: requests.cpuMilli, ...more };
-  return [{ kind: "spec", id: ++specs, spec }, {
-    kind,
-    ...at(seconds),
-    uid,
-    name: uid,
-    spec: specs,
-  }];
+  return [
+    { kind: "spec", id: ++specs, spec },
+    { kind, ...at(seconds), uid, name: uid, spec: specs },
+  ];
 }
 
 const bound = (seconds: number, uid: string, node = "a") =>

@@ -130,16 +130,20 @@ export const podPreferredAntiAffinityByNamespace = pod(
 );
 export const podSpread = pod("spreading-pod-", spread("DoNotSchedule"), color("blue"));
 export const podPreferredSpread = pod("spreading-pod-", spread("ScheduleAnyway"), color("blue"));
-export const podNodeInclusion = pod("spreading-pod-with-node-inclusion-policy-", {
-  topologySpreadConstraints: [{
-    maxSkew: 1,
-    topologyKey: HOSTNAME,
-    whenUnsatisfiable: "DoNotSchedule",
-    nodeAffinityPolicy: "Honor",
-    nodeTaintsPolicy: "Honor",
-    labelSelector: { matchLabels: { foo: "bar" } },
-  }],
-}, { foo: "bar" });
+export const podNodeInclusion = pod(
+  "spreading-pod-with-node-inclusion-policy-",
+  {
+    topologySpreadConstraints: [{
+      maxSkew: 1,
+      topologyKey: HOSTNAME,
+      whenUnsatisfiable: "DoNotSchedule",
+      nodeAffinityPolicy: "Honor",
+      nodeTaintsPolicy: "Honor",
+      labelSelector: { matchLabels: { foo: "bar" } },
+    }],
+  },
+  { foo: "bar" },
+);
 export const podSecretVolume = pod("secret-volume-", {
   volumes: [{ name: "secret", secret: { secretName: "secret" } }],
 });
@@ -173,18 +177,22 @@ export const podGated = pod("gated-pod-", {
   schedulingGates: [{ name: "test.k8s.io/hold" }],
   containers: [bare],
 });
-export const podGatedAffinity = pod("pod-", {
-  affinity: {
-    podAffinity: {
-      requiredDuringSchedulingIgnoredDuringExecution: [{
-        labelSelector: { matchLabels: { app: "scheduler-perf" } },
-        topologyKey: HOSTNAME,
-      }],
+export const podGatedAffinity = pod(
+  "pod-",
+  {
+    affinity: {
+      podAffinity: {
+        requiredDuringSchedulingIgnoredDuringExecution: [{
+          labelSelector: { matchLabels: { app: "scheduler-perf" } },
+          topologyKey: HOSTNAME,
+        }],
+      },
     },
+    schedulingGates: [{ name: "scheduling-gate-1" }],
+    containers: [bare],
   },
-  schedulingGates: [{ name: "scheduling-gate-1" }],
-  containers: [bare],
-}, { app: "scheduler-perf" });
+  { app: "scheduler-perf" },
+);
 const finalized = pod("pod-", { containers: [bare] });
 export const podFinalizer: Template = {
   ...finalized,

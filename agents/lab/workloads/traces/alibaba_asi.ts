@@ -57,7 +57,7 @@ async function readServers(input: TraceInput): Promise<void> {
     const cpuMilli = Math.round(row.number("cpu_capacity_cores") * 1000);
     const [known, model] = [servers.get(name), row.text("gpu_spec_public")];
     const isLarger = known === undefined || (count - (known.gpus?.count ?? 0) ||
-          cpuMilli - known.allocatable.cpuMilli || Number(model > (known.gpus?.model ?? model))) >
+      cpuMilli - known.allocatable.cpuMilli || Number(model > (known.gpus?.model ?? model))) >
         0;
     if (!isLarger) return;
     const amounts = { cpuMilli, memoryBytes: UNPUBLISHED_MEMORY_BYTES };

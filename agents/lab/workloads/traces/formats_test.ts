@@ -285,10 +285,10 @@ Deno.test("scheduler_perf: nodes and pods of its operations", async () => {
   await assert.rejects(readTraceFiles(files, { ...WHOLE_TRACE, workload }), /no parameter \$pods/);
   const steady = PERFORMANCE.replace("namespace: main", "steadyState: true\n    duration: 1s");
   await assert.rejects(
-    readTraceFiles({ ...files, "performance-config.yaml": steady }, {
-      ...WHOLE_TRACE,
-      workload: "Spread/3Nodes",
-    }),
+    readTraceFiles(
+      { ...files, "performance-config.yaml": steady },
+      { ...WHOLE_TRACE, workload: "Spread/3Nodes" },
+    ),
     /has a steadyState, which only balsa benchmark applies/,
   );
 });

@@ -9,12 +9,11 @@ import { byContent, eachRow, type TraceFormat, type TraceInput } from "./trace_f
 import { type Amounts, GIBIBYTE, nodeOf, type TracedPod } from "./workload_builder.ts";
 
 const MACHINE_EVENTS: TableLayout = {
-  ...tableWithHeader("machine_events", ["time", "machine_id", "type"], [
-    "switch_id",
-    "capacity_cpus",
-    "capacity_memory",
-    "platform_id",
-  ]),
+  ...tableWithHeader(
+    "machine_events",
+    ["time", "machine_id", "type"],
+    ["switch_id", "capacity_cpus", "capacity_memory", "platform_id"],
+  ),
   hasGaps: true,
 };
 

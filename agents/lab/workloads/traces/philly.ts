@@ -10,9 +10,11 @@ import { readLines } from "./trace_lines.ts";
 import { nodeOf } from "./workload_builder.ts";
 import { amountsForGpus, parseDateAndTime } from "./batch_jobs.ts";
 
-const MACHINES = tableWithHeader("cluster_machine_list", ["machineid", "number_of_gpus"], [
-  "single_gpu_mem",
-]);
+const MACHINES = tableWithHeader(
+  "cluster_machine_list",
+  ["machineid", "number_of_gpus"],
+  ["single_gpu_mem"],
+);
 
 const JOBS = tableWithHeader("cluster_job_log", ["jobid", "submitted_time", "attempts"]);
 

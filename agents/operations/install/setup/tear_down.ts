@@ -90,8 +90,10 @@ async function keepOrDelete(role: Role, flags: ServiceFlags, deletes: boolean, p
       throw new StartupError(`can't delete ${dataDir}: ${message}`);
     });
     if (kept.length === 0) print(`deleted ${dataDir}`);
-    else {print(
+    else {
+      print(
         `deleted the data in ${dataDir}; kept other files, links and mounts: ${kept.join(", ")}`,
-      );}
+      );
+    }
   }
 }

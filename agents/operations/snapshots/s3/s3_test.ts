@@ -92,8 +92,8 @@ Deno.test("a listing contains every key unchanged", () => {
 Deno.test("the credentials of the default profile are used", () => {
   const file = "[other]\r\naws_access_key_id=no\r\n[default]\r\nAWS_access_key_id = a\r\n" +
     "aws_secret_access_key = b=c#d;e \r\n[third]\r\naws_secret_access_key = no\r\n";
-  assert.deepEqual([...parseCredentials(file)], [
-    ["aws_access_key_id", "a"],
-    ["aws_secret_access_key", "b=c#d;e"],
-  ]);
+  assert.deepEqual(
+    [...parseCredentials(file)],
+    [["aws_access_key_id", "a"], ["aws_secret_access_key", "b=c#d;e"]],
+  );
 });

@@ -14,10 +14,10 @@ const TUNNEL = { "balsa.dev/pod-tunnel": "vxlan" };
 const OWN = nodeOf("a", "192.0.2.1", { ...TUNNEL, "balsa.dev/dns-server": "192.0.2.1" });
 const FACTS: PathFacts = {
   own: OWN,
-  pods: [{ node: OWN, address: null }, {
-    node: nodeOf("b", "192.0.2.2", TUNNEL),
-    address: "10.42.1.2",
-  }],
+  pods: [
+    { node: OWN, address: null },
+    { node: nodeOf("b", "192.0.2.2", TUNNEL), address: "10.42.1.2" },
+  ],
   service: { address: "10.96.0.1", port: 443 },
   servers: [{ address: "192.0.2.2", port: 6443 }],
   hasServiceProxy: true,

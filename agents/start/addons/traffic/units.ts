@@ -74,14 +74,19 @@ export async function startUnit(prefix: string): Promise<string> {
   // The sources need the packages in the agent's cache. Both can be in a home directory.
   const cache = IS_BUNDLED ? undefined : Deno.env.get("DENO_DIR");
   const code = [SOURCES, Deno.execPath(), cache ?? []].flat();
-  await startTransient(unit, ["traffic", join("/run", unit)], [
-    ...PROPERTIES,
-    `RuntimeDirectory=${unit}`,
-    ...code.map((path) => `BindReadOnlyPaths=${JSON.stringify(path)}`),
-  ], {
-    ...Object.fromEntries(INHERITED.map((name) => [name, Deno.env.get(name)])),
-    DENO_DIR: cache ?? "/var/tmp/deno",
-  });
+  await startTransient(
+    unit,
+    ["traffic", join("/run", unit)],
+    [
+      ...PROPERTIES,
+      `RuntimeDirectory=${unit}`,
+      ...code.map((path) => `BindReadOnlyPaths=${JSON.stringify(path)}`),
+    ],
+    {
+      ...Object.fromEntries(INHERITED.map((name) => [name, Deno.env.get(name)])),
+      DENO_DIR: cache ?? "/var/tmp/deno",
+    },
+  );
   for (const start = performance.now(); performance.now() < start + START_MILLIS;) {
     // Each check starts a process, which takes time from the service on a slow machine.
     await sleep(systemClock, POLL_MILLIS + (performance.now() - start) / 4);

@@ -52,12 +52,16 @@ export function followAuthority(
     if (!isRenewed()) throw new Error("the certificate is not renewed");
     // The CA with which the node has joined expires, and with it the chain to this one.
     await trust(pemBlocks(authorities, "certificate")[0]);
-    await client.patch(nodes, { name: nodeName }, {
-      type: "application/merge-patch+json",
-      body: {
-        metadata: { annotations: { [AUTHORITY_ANNOTATION]: hashCertificate(authorities) } },
+    await client.patch(
+      nodes,
+      { name: nodeName },
+      {
+        type: "application/merge-patch+json",
+        body: {
+          metadata: { annotations: { [AUTHORITY_ANNOTATION]: hashCertificate(authorities) } },
+        },
       },
-    });
+    );
   };
   const loop = new SyncLoop({
     clock,

@@ -49,9 +49,10 @@ Deno.test("a kubelet retries until it has a serving certificate, and keeps it af
   assert.equal(await storedServingPair(root, clock.nowMillis()), null);
   const log = () => {};
   const metrics = new CertificateMetrics();
-  const stop = keepServingCertificate({ root, present: (pair) => void shown.push(pair) }, {
-    ...{ clock, log, metrics, names: NAMES, current: null, request },
-  });
+  const stop = keepServingCertificate(
+    { root, present: (pair) => void shown.push(pair) },
+    { ...{ clock, log, metrics, names: NAMES, current: null, request } },
+  );
   assert(metrics.lines(0).includes("kubelet_certificate_manager_server_ttl_seconds +Inf"));
   for (let seconds = 0; seconds < 10; seconds++) await clock.advance(1_000);
   await until(() => shown.length === 1);

@@ -141,9 +141,11 @@ export class HistoryPod {
   async delete(gracePeriodSeconds?: number): Promise<number> {
     this.actions.add(`delete, grace period ${gracePeriodSeconds ?? "of the pod"}`);
     const at = now();
-    await this.#client.delete(pods, { namespace: "default", name: this.name }, {
-      gracePeriodSeconds,
-    });
+    await this.#client.delete(
+      pods,
+      { namespace: "default", name: this.name },
+      { gracePeriodSeconds },
+    );
     return at;
   }
 

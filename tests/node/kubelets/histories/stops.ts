@@ -61,10 +61,11 @@ export const STOPS: Histories = {
     // kube-apiserver stores the period 0 before it removes a pod. A finalizer makes Balsa's do so.
     const setFinalizers = async (finalizers: readonly string[]) => {
       if (!(play.node instanceof HistoryNode && play.node.side === "Kubernetes")) return;
-      await play.node.client.patch(pods, { namespace: "default", name: pod.name }, {
-        type: "application/merge-patch+json",
-        body: { metadata: { finalizers } },
-      });
+      await play.node.client.patch(
+        pods,
+        { namespace: "default", name: pod.name },
+        { type: "application/merge-patch+json", body: { metadata: { finalizers } } },
+      );
     };
     await setFinalizers(["example.com/stored"]);
     const deletion = await pod.delete(0);

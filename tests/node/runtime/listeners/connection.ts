@@ -86,12 +86,15 @@ export class Connection implements AsyncDisposable {
   }
 
   #startHttp2(): ConnectionDriver {
-    const driver = new ConnectionDriver({
-      peer: plainPeer(""),
-      start: (onRead) => void (this.#onRead = onRead),
-      write: (bytes) => this.#write(bytes.slice()),
-      close: () => {},
-    }, { role: "client", now: () => performance.now() });
+    const driver = new ConnectionDriver(
+      {
+        peer: plainPeer(""),
+        start: (onRead) => void (this.#onRead = onRead),
+        write: (bytes) => this.#write(bytes.slice()),
+        close: () => {},
+      },
+      { role: "client", now: () => performance.now() },
+    );
     driver.start();
     return driver;
   }

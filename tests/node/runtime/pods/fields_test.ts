@@ -19,8 +19,7 @@ import { selectedRuntime } from "../../../system/runtime/selection.ts";
 import { systemTest } from "../../../system/tools.ts";
 import { until } from "../../../until.ts";
 
-const shows = (name: string, spec: string, command: string) =>
-  `apiVersion: v1
+const shows = (name: string, spec: string, command: string) => `apiVersion: v1
 kind: Pod
 metadata: {name: ${name}}
 spec:

@@ -17,8 +17,7 @@ import { TIMEOUT, until } from "../../../until.ts";
 /** With 1,000 bytes each, they exceed the 10 MiB at which a log is rotated. */
 const LINES = 10_500;
 
-const pods = (shared: string) =>
-  `apiVersion: v1
+const pods = (shared: string) => `apiVersion: v1
 kind: Pod
 metadata: {name: app}
 spec:
