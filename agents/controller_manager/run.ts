@@ -7,7 +7,8 @@ import type { Resource } from "../api/resource.ts";
 import type { ResourceClaim } from "../api/schema/generated/resource_v1.ts";
 import type { ApiError } from "../api/status.ts";
 import type { Client } from "../client/client.ts";
-import type { Clock } from "../machine/clock.ts";
+import { type Clock, turnsOf } from "../machine/clock.ts";
+import type { Tenant } from "../machine/turns/budget.ts";
 import type { InformerPool } from "../client/informer_pool.ts";
 import { InformerSet } from "../client/informer_set.ts";
 import { certificateApprovingController } from "./certificates/plan_certificate_approval.ts";
@@ -78,6 +79,8 @@ import { useSystemZones } from "../runtime/system_zones.ts";
 import type { Controller, Failure } from "../runtime/controller.ts";
 import { QueueMetrics } from "../runtime/metrics/queue_metrics.ts";
 import type { Log } from "../machine/log.ts";
+
+const STARTING: Tenant = { user: { name: "system:kube-controller-manager" }, namespace: "" };
 
 export interface ControllerManagerConfig {
   /** PEM of the authority behind the API server's certificate; absent: none is published. */
@@ -250,10 +253,14 @@ export function runControllerManager(options: ControllerManagerOptions): Control
   const follower = new KindFollower({ client, clock, informers, kinds, loops, onFailure });
   let stopped = false;
   informers.start();
-  const ready = informers.whenSynced().then(() => {
+  const ready = informers.whenSynced().then(async () => {
     if (stopped) return;
     follower.start();
-    for (const { loop } of loops) loop.start();
+    // A loop reads all of its objects at its start, so a large cluster needs a turn for each.
+    for (const { loop } of loops) {
+      if (turnsOf(clock).isSpent) await turnsOf(clock).next(STARTING);
+      if (!stopped) loop.start();
+    }
   });
   return {
     ready,
