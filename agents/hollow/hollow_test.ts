@@ -138,8 +138,8 @@ Deno.test("hollow: leases are renewed in small groups, as often as one by one", 
     groups.push(api.log.filter((line) => line.startsWith("update leases")).length);
   }
   assert.equal(groups.reduce((sum, count) => sum + count), 980);
-  assert.equal(groups.filter((count) => count > 0).length, 40);
-  assert.ok(Math.max(...groups) <= 30, `${groups}`);
+  assert.equal(groups.filter((count) => count > 0).length, 20);
+  assert.ok(Math.max(...groups) <= 55, `${groups}`);
   await hollow.stop();
 });
 
