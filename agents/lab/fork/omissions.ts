@@ -1,5 +1,4 @@
 /** PURE. The parts of a cluster that a fork omits, and their effect on results. */
-import { helmCharts } from "../../addons/helm/helm_chart.ts";
 import type { KubeObject } from "../../api/meta.ts";
 import type { Resource } from "../../api/resource.ts";
 import * as rows from "../../api/resources.ts";
@@ -21,16 +20,18 @@ export const DECISIVE: readonly Resource[] = [
   ...[rows.replicaSets, rows.statefulSets, rows.jobs, rows.storageClasses, rows.csiNodes],
 ];
 
+/** Balsa defines HelmCharts in every cluster, so they are no sign of a third-party controller. */
+const HELM_GROUP = "helm.cattle.io";
+
 export function omissionsOf(
   objects: ReadonlyMap<Resource, readonly KubeObject[]>,
   { denied, schedulers, gaps = [] }: Gaps,
 ): Omission[] {
   const namesOf = (...resources: Resource[]) =>
     resources.flatMap((it) => objects.get(it) ?? []).map(({ metadata }) => metadata.name!);
-  // Balsa defines HelmCharts in every cluster, so they are no sign of a third-party controller.
   const groups = (objects.get(rows.customResourceDefinitions) ?? [])
     .map(({ spec }) => spec.group)
-    .filter((group) => group !== helmCharts.group);
+    .filter((group) => group !== HELM_GROUP);
   const hooks = namesOf(rows.mutatingWebhookConfigurations, rows.validatingWebhookConfigurations);
   const here = (names: readonly string[]) =>
     names.length === 0 ? "" : ` (here: ${listed([...new Set(names)])})`;
