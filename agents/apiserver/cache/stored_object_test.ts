@@ -39,7 +39,11 @@ Deno.test("a settled version has its bytes until it is decoded, and then only it
 });
 
 Deno.test("decoded objects share equal managed fields, and retain none of their own bytes", () => {
-  const managedFields = [{ manager: "m", operation: "Update", fieldsV1: { "f:data": {} } }];
+  const managedFields = [{
+    manager: "m",
+    operation: "Update" as const,
+    fieldsV1: { "f:data": {} },
+  }];
   const [first, second] = ["a", "b"].map((name) => {
     const metadata = { namespace: "default", name, managedFields };
     const value = encodeStored({ apiVersion: "v1", kind: "ConfigMap", metadata }, true).slice();
