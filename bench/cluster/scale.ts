@@ -6,6 +6,7 @@ import { choice, integer, list } from "../../store/base/flags/flag_types.ts";
 import { JSON_FLAG, onlyFlag, readFlags } from "../harness/flags.ts";
 import { formatNumber } from "../harness/format_number.ts";
 import { type DataItem, reportResult } from "../harness/result.ts";
+import { measureControlPlane, measureLabels } from "./scale_benchmark.ts";
 import { measureDaemons, measureIdle, measureNodes, measurePods } from "./scale_costs.ts";
 import { runFull } from "./scale_full.ts";
 import { OPERATION_IDS } from "./scale_operations.ts";
@@ -22,6 +23,8 @@ const PARTS = [
   { id: "nodes", name: "memory per node", run: measureNodes },
   { id: "idle", name: "CPU time per idle node", run: measureIdle },
   { id: "daemons", name: "a DaemonSet's rollout on ten times the nodes", run: measureDaemons },
+  { id: "benchmark", name: "CPU time of a benchmark's control plane", run: measureControlPlane },
+  { id: "labels", name: "the scheduler's CPU time with a label per pod", run: measureLabels },
   {
     id: "full",
     name: "all nodes and pods, the operations, a restart, and the deletion of all namespaces",

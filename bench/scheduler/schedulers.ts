@@ -98,7 +98,7 @@ export async function benchSchedulers(options: SchedulersOptions): Promise<DataI
 }
 
 /** @returns a run for each scheduler. Errors: rejects if the command rejects its flags. */
-async function runCommand(
+export async function runCommand(
   schedulers: readonly string[],
   flags: readonly string[],
   say: SchedulersOptions["say"],
