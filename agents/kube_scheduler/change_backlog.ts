@@ -4,6 +4,7 @@
  */
 import type { Clock } from "../machine/clock.ts";
 import { Fifo } from "../machine/turns/fair_queue.ts";
+import type { SchedulerLog } from "./scheduler_log.ts";
 
 /** Applies changes. It can be interrupted where it yields. */
 export type Steps = Generator<void, void>;
@@ -14,11 +15,13 @@ const STEP_ITEMS = 128;
 
 export class ChangeBacklog {
   readonly #clock: Pick<Clock, "nowMillis">;
+  readonly #log: SchedulerLog;
   readonly #waiting = new Fifo<Steps>();
   #current: Steps | null = null;
 
-  constructor(clock: Pick<Clock, "nowMillis">) {
+  constructor(clock: Pick<Clock, "nowMillis">, log: SchedulerLog) {
     this.#clock = clock;
+    this.#log = log;
   }
 
   get isEmpty(): boolean {
@@ -34,8 +37,21 @@ export class ChangeBacklog {
     const startedMillis = this.#clock.nowMillis();
     while (!this.isEmpty) {
       this.#current ??= this.#waiting.take();
-      if (this.#current.next().done) this.#current = null;
+      if (this.#step(this.#current)) this.#current = null;
       if (Math.abs(this.#clock.nowMillis() - startedMillis) >= SLICE_MILLIS) return;
+    }
+  }
+
+  /**
+   * As in an informer's handler, an error drops the rest of its changes, but does not end the process.
+   * @returns true if the steps have ended
+   */
+  #step(steps: Steps): boolean {
+    try {
+      return steps.next().done === true;
+    } catch (error) {
+      this.#log("the scheduler failed to apply a change", { error: (error as Error).stack });
+      return true;
     }
   }
 }
