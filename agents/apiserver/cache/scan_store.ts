@@ -1,6 +1,6 @@
 /** Reads the selected objects of a resource from the store, page by page, at one revision. */
-import { Buffer } from "node:buffer";
 import type { KeyValue, RangeRequest, Store, StoreFailure } from "../../../store/mod.ts";
+import { latin1Of } from "../../machine/latin1.ts";
 import { decodeKey, encodeKey, encodePrefixEnd, isEncrypted, unreadable } from "../registry.ts";
 import type { TimeSlice } from "../time_slice.ts";
 import { StoredObject } from "./stored_object.ts";
@@ -62,9 +62,8 @@ export function readable({ key, value }: KeyValue, revision: number): StoredObje
 /** @returns a test that is false for most values that are not selected, and decodes none of them */
 export function bytesFilterOf({ requiredText }: Selection): (kv: KeyValue) => boolean {
   if (requiredText === undefined) return () => true;
-  const text = Buffer.from(requiredText);
   // A value that could not be decrypted might be selected, so it has to be reported.
-  return ({ value }) => Buffer.prototype.includes.call(value, text) || isEncrypted(value);
+  return ({ value }) => latin1Of(value).includes(requiredText) || isEncrypted(value);
 }
 
 function prefixesOf({ keyPrefix, namespaces }: Selection): string[] {

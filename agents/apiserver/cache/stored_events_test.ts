@@ -94,6 +94,8 @@ apiTest("Events: a selector finds exactly those of one object", async (api) => {
   const all = await namesAt(api, about("involvedObject.name=n1"));
   assert.deepEqual(all, ["old-form", "new-form", "namesake"]);
   assert.deepEqual(await namesAt(api, about('involvedObject.name=a"ä')), ["escaped"]);
+  const ofNodes = await namesAt(api, about("involvedObject.kind=Node"));
+  assert.deepEqual(ofNodes, ["escaped", "old-form", "new-form"]);
 });
 
 apiTest("Events: a watch gets the state, and resumes with all later changes", async (api) => {

@@ -73,6 +73,7 @@ function narrowEvents(
     about("uid"),
     about("name"),
     requiredValue(fields, "reason"),
+    about("kind"),
     requiredValue(fields, "type"),
   ];
   // JSON can have other characters as escapes.
