@@ -17,7 +17,7 @@ const POLICY = `
 apiVersion: audit.k8s.io/v1
 kind: Policy
 rules:
-- {level: None, users: ["system:kube-scheduler"], verbs: [list, watch], resources: [{group: apps}]}
+- {level: None, users: ["system:kube-controller-manager"], verbs: [list, watch], resources: [{group: batch}]}
 - {level: Metadata, verbs: [get, list, watch]}
 - {level: RequestResponse}
 `;

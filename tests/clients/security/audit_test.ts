@@ -193,8 +193,11 @@ systemTest("the audit log explains each revision", ["kubectl-1.36"], async (test
       "Metadata ResponseComplete",
     ]);
     assert(eventsOf("namespace-controller list secrets").length > 0);
-    assert(eventsOf("system:kube-scheduler watch pods").length > 0);
-    assert.deepEqual(eventsOf("system:kube-scheduler watch replicasets"), []);
+    // The components of a process share a watch, which has the user of the first one.
+    const ofPods = ["system:kube-controller-manager", "system:kube-scheduler"]
+      .flatMap((user) => eventsOf(`${user} watch pods`));
+    assert.equal(new Set(ofPods.map(({ auditID }) => auditID)).size, 1);
+    assert.deepEqual(eventsOf("system:kube-controller-manager watch cronjobs"), []);
     const idsAt = (wanted: string) =>
       log.filter(({ stage }) => stage === wanted).map(({ auditID }) => auditID).sort();
     assert.deepEqual(idsAt("ResponseComplete"), idsAt("RequestReceived"));

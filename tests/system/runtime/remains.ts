@@ -34,7 +34,8 @@ export async function podRemains(
     ...kept.map((id) => `container ${id}`),
     // CRI-O's own.
     ...mounts.flat().filter((path) => path !== join(directory, "root", "overlay")),
-    ...files.flat(),
+    // The kubelet keeps a directory for the mirror pods of a server, and names it by their hash.
+    ...files.flat().filter((name) => uids.includes(name) || !/^[0-9a-f]{32}$/.test(name)),
     ...groups,
     // containerd can forget those of pods that outlived its own crash.
     ...processes.map(({ line }) => line).filter((line) => !line.includes("containerd-shim")),
