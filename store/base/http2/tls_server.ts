@@ -42,7 +42,10 @@ export function createTlsServer(tls: TlsServerConfig, { onSecure, onError }: Tls
     ca: pem.ca,
     isRequired,
     onClient(socket) {
-      socket.on("error", (error: Error) => onError(error.message, addressOf(socket)));
+      socket.on("error", (error: Error & { readonly code?: string }) => {
+        // A client that has disconnected before a write was not rejected.
+        if (error.code !== "EPIPE") onError(error.message, addressOf(socket));
+      });
       onSecure(socket);
     },
     onRejected: (detail, socket) => onError(detail, addressOf(socket)),
