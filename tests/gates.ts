@@ -60,7 +60,7 @@ export const IN_RELEASE: readonly string[] = [
   ...["evaluate", "experiment", "model", "python_process"]
     .map((name) => `clients/experiments/${name}_test`),
   "clients/fork/fork_large_test",
-  ...["benchmark", "benchmark_verdicts", "engines", "virtual_time"]
+  ...["benchmark", "benchmark_verdicts", "benchmark_warm_up", "engines", "virtual_time"]
     .map((name) => `clients/scheduling/${name}_test`),
   // Histories beside Kubernetes' kubelet. CI compares its requests.
   "node/runtime/histories_test",
