@@ -283,7 +283,7 @@ export const OTHERS: Readonly<Record<string, string>> = {
   [`${TRANSPORT}send_request.ts`]: "shared by several rows",
   "store/base/tls/https_agent.ts": "shared by several rows",
   [`${TRANSPORT}proxy.ts`]: "trusts only the system's CAs, which have their own test",
-  "agents/operations/status/observe.ts": "sends no data; reports the verdict of connectTls",
+  "agents/operations/status/observe_servers.ts": "sends no data; reports the verdict of connectTls",
   "agents/start/server/authority.ts":
     "unverified: reads the CA, and compares it with a token's hash",
   "agents/client/clock_difference.ts": "unverified: reads the Date header, without credentials",
