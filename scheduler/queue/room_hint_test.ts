@@ -99,6 +99,7 @@ class World {
   /** @returns whether it deleted a pod that had a node */
   deleteOne(): boolean {
     const uid = this.#victims.pop() ?? this.dice.pick(this.uids);
+    if (uid === undefined) return false;
     const isPlaced = this.scheduler.table.pod(uid) !== undefined;
     if (isPlaced || this.dice.chance(20)) this.scheduler.removePod(uid, 0);
     return isPlaced;

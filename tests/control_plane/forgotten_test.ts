@@ -31,6 +31,7 @@ const EXEMPT: ReadonlySet<string> = new Set([
   "EventCorrelator.#sources",
   "GarbageCollector.#gone",
   "Kept.volumes",
+  "SelectedLabels.#keys",
   "TextCache.#entries",
   "VolumeTwins.#templates",
   "counters: Map", // api/quota/measure.ts
