@@ -13,8 +13,9 @@ const FEW_NODES = 500;
 const MANY_NODES = 10 * FEW_NODES;
 const REPLACED_PODS = 200;
 const SETTLE_MILLIS = 20_000;
-/** Simulated nodes renew their Leases every 10 s. */
-const IDLE_SECONDS = 40;
+/** The interval in which simulated nodes renew their Leases. */
+const RENEWAL_SECONDS = 10;
+const IDLE_SECONDS = 4 * RENEWAL_SECONDS;
 
 /** Live memory is that of the heap and the buffers, after full collections. */
 export async function measurePods(report: Report): Promise<void> {
@@ -71,7 +72,10 @@ export async function measureDaemons(report: Report): Promise<void> {
   report("CPU time per replaced pod of a DaemonSet, on ten times the nodes", many / few, "times");
 }
 
-/** The pods are replaced one at a time, as by default. The first ones warm the server up. */
+/**
+ * The pods are replaced one at a time, as by default. The first ones warm the server up. The CPU time
+ * of the idle cluster is subtracted, because the nodes' heartbeats continue meanwhile.
+ */
 async function replacementMicros(nodeCount: number): Promise<number> {
   await using cluster = await ScaleCluster.open(nodeCount);
   const metadata = { name: "daemon", namespace: "default" };
@@ -83,6 +87,8 @@ async function replacementMicros(nodeCount: number): Promise<number> {
     metadata,
     ({ status }) => status.numberAvailable === nodeCount,
   );
+  await sleep(RENEWAL_SECONDS * 1000);
+  const idleShare = await cpuShare(cluster.process.pid, RENEWAL_SECONDS);
   const body = { spec: { template: { metadata: { annotations: { version: "2" } } } } };
   await cluster.client.patch(daemonSets, metadata, { type: "application/merge-patch+json", body });
   const untilReplaced = async (count: number) => {
@@ -91,7 +97,8 @@ async function replacementMicros(nodeCount: number): Promise<number> {
       replaced = status.observedGeneration === 2 ? status.updatedNumberScheduled ?? 0 : 0;
       return replaced >= count;
     });
-    return { replaced, seconds: cluster.cpuSeconds };
+    const idleSeconds = idleShare * performance.now() / 1000;
+    return { replaced, seconds: cluster.cpuSeconds - idleSeconds };
   };
   const first = await untilReplaced(REPLACED_PODS / 2);
   const last = await untilReplaced(first.replaced + REPLACED_PODS);
