@@ -208,14 +208,14 @@ Deno.test("aggregation: a rejected or impossible upgrade returns an HTTP error",
       });
     const refused = await ask(`${FLUNDERS}/f/none`);
     assert.match(refused, /^HTTP\/1.1 404 Not Found\r\n[^]*\r\n\r\nno\n$/);
-    const requests = wardle.seen.length;
     for (
       const path of [`${FLUNDERS}/../x/echo`, `${FLUNDERS}//f/echo`, `${FLUNDERS}/%2e%2e/echo`]
     ) {
       assert.match(await ask(path), /^HTTP\/1.1 404 Not Found\r\n/);
       assert.equal((await api.ask("GET", path)).status, 404);
     }
-    assert.equal(wardle.seen.length, requests);
+    // The aggregator can read the server's documents meanwhile.
+    assert.deepEqual(wardle.seen.filter(({ path }) => path.includes("echo")), []);
     await api.ask("DELETE", `${PLACES.Service}/wardle`);
     await until(async () => (await versionOf(api)).freshness === "Stale");
     const away = await ask(`${FLUNDERS}/f/echo`);
