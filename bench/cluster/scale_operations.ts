@@ -1,4 +1,4 @@
-/** What a user does with a full cluster, in the full run of the bench `scale`. */
+/** The operations of a user on a full cluster, in the full run of the bench `scale`. */
 import { join } from "node:path";
 import { deployments, endpointSlices, pods, services } from "../../agents/api/resources.ts";
 import { startCommand } from "../../agents/machine/start_command.ts";

@@ -30,7 +30,8 @@ Deno.test("a server waits for a long catch-up, and corrects the URL that it find
   behind.start();
   await world.runUntil(() => behind.core?.leader === leader.id, 5_000);
 
-  const [store, { cluster, member }] = [behind.store!, behind.opened!];
+  const store = behind.store!;
+  const { cluster, member } = behind.opened!;
   const group = {
     ownId: member.id,
     list: () => member.membership.list(),

@@ -144,7 +144,10 @@ Deno.test("audit webhook: a status of 2xx delivers a batch, whatever the body is
       {
         endpoint: { server: `http://127.0.0.1:${(collector.address() as Json).port}/` },
         mode: "blocking-strict",
-        ...{ bufferSize: 10, batchMaxSize: 1, batchMaxWaitMillis: 0, throttle: null },
+        bufferSize: 10,
+        batchMaxSize: 1,
+        batchMaxWaitMillis: 0,
+        throttle: null,
         initialBackoffMillis: 1,
       },
       { clock: new HurriedClock(), log: () => {} },

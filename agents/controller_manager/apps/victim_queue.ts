@@ -101,7 +101,7 @@ class VictimQueue {
   readonly #heap = new Heap<Entry>((left, right) =>
     compareRanks(left.ranked, right.ranked) || left.arrival - right.arrival
   );
-  /** Of the ReplicaSet's active pods, by name. */
+  /** The entries of the ReplicaSet's active pods, by name. */
   readonly #entries = new Map<string, Entry>();
   /** The node of each active, bound pod of the family, by name. */
   readonly #nodes = new Map<string, string>();

@@ -162,8 +162,10 @@ async function explainWithPolicy(
         format,
         { config: configOf(policy, config), omissions },
         {
-          ...{ name: policy.name, isIncluded: true },
-          ...{ hasQueue: policy.queue !== null, isBuiltIn: BUILT_IN_POLICIES.includes(path) },
+          name: policy.name,
+          isIncluded: true,
+          hasQueue: policy.queue !== null,
+          isBuiltIn: BUILT_IN_POLICIES.includes(path),
         },
       );
     if (result && problems.length === 0) return result;

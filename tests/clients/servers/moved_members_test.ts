@@ -12,7 +12,7 @@ const SLOW_ELECTION_MILLIS = 30_000;
 const newUrl = () => `http://127.0.0.1:${freePort()}`;
 
 class Members {
-  /** Of the first start. */
+  /** The members' URLs at their first start. */
   readonly urls = NAMES.map(newUrl);
   readonly #running = new Map<number, ServedStore>();
 

@@ -16,7 +16,8 @@ systemTest(
     const script = join(projectRoot(), "agents/machine/deno_arguments");
     for (const limitBytes of [GIB, 12 * GIB, 1024 * GIB]) {
       await using cgroup = createMemoryCgroup(limitBytes);
-      const [program, ...args] = [...cgroup.inside, "sh", script, "balsa"];
+      const command = [...cgroup.inside, "sh", script, "balsa"];
+      const [program, ...args] = command;
       const { stdout } = await run(program, args);
       const halfGib = Math.floor(Math.min(limitBytes, readMemoryLimit().bytes) / 2 / GIB);
       const expected = halfGib > 4 ? `${1024 * halfGib}` : undefined;

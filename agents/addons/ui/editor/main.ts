@@ -35,7 +35,11 @@ class CodeEditor extends HTMLElement {
     // The browser's own event precedes the change of the document.
     root.addEventListener("input", (event) => event.stopPropagation());
     const extensions = [
-      ...[lineNumbers(), foldGutter(), highlightActiveLineGutter(), undoHistory, THEME],
+      lineNumbers(),
+      foldGutter(),
+      highlightActiveLineGutter(),
+      undoHistory,
+      THEME,
       ...[yamlLanguage, syntaxHighlighting(COLOURS), this.#access.of([])],
       keymap.of([...defaultKeymap, ...historyKeymap]),
       EditorView.contentAttributes.of(() => ({

@@ -21,7 +21,7 @@ interface Rules {
   /** True if a node may have an old and a new pod at a time. */
   readonly canSurge: boolean;
   readonly backoff: FailureBackoff;
-  /** Of the set in its present generation. */
+  /** Identifies the set and its present generation in `backoff`. */
   readonly backoffId: string;
 }
 

@@ -26,7 +26,7 @@ interface Times {
   endMillis: number;
   /** From the arrival to the binding, and from each stop to the next binding. */
   waitedMillis: number;
-  /** Of the run that completed; before that, the expected one. null = it never ends. */
+  /** The duration of the completed run, or else the expected one. null = it never ends. */
   durationMillis: number | null;
 }
 

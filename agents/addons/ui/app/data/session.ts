@@ -194,7 +194,7 @@ async function endOnServer(
   const isSession = token.startsWith(SESSION_PREFIX);
   const staysValid =
     "This browser no longer has your token. The token stays valid until it expires.";
-  // Also another token can have begun sessions of forks.
+  // A token of any kind can have begun sessions of forks.
   const headers = { authorization: `Bearer ${token}` };
   // With `keepalive`, the request is completed although the user closes the tab.
   const options = { method: "DELETE", headers, keepalive: true, redirect: "error" } as const;
