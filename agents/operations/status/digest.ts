@@ -1,6 +1,6 @@
 /**
- * Follows all objects of a resource with one watch, and retains only what `balsa status` needs of
- * each. An informer would retain a million pods whole.
+ * Follows the objects of a resource with one watch, and retains only what `balsa status` needs of
+ * each. An informer would retain 100,000 nodes whole.
  */
 import type { WatchStream } from "../../api/call.ts";
 import type { KubeObject, WatchEvent } from "../../api/meta.ts";
@@ -22,14 +22,13 @@ export interface DigestOptions {
   readonly clock: Clock;
   readonly resource: Resource;
   readonly namespace?: string;
-  /** @returns what to retain of an object; null if it is only counted */
+  readonly fieldSelector?: string;
+  /** @returns what to retain of an object; null for nothing */
   readonly reduce: (object: KubeObject) => KubeObject | null;
 }
 
 interface State {
   readonly retained: Map<string, KubeObject>;
-  /** The number of all objects. */
-  count: number;
   /** Where a watch can resume; null until the state is complete, and after it has expired. */
   resourceVersion: string | null;
 }
@@ -62,11 +61,6 @@ export class Digest {
     return [...this.#state.retained.values()];
   }
 
-  /** The number of the objects that are only counted. */
-  get omitted(): number {
-    return this.#state.count - this.#state.retained.size;
-  }
-
   stop(): void {
     this.#isStopped = true;
     this.#cancelRetry();
@@ -86,11 +80,12 @@ export class Digest {
   }
 
   async #watch(): Promise<void> {
-    const { client, namespace, resource } = this.#options;
+    const { client, fieldSelector, namespace, resource } = this.#options;
     const { resourceVersion } = this.#state;
     const state = resourceVersion === null ? emptyState() : this.#state;
     this.#stream = await client.watch(resource, {
       namespace,
+      fieldSelector,
       allowWatchBookmarks: true,
       timeoutSeconds: WATCH_SECONDS,
       ...resourceVersion === null
@@ -114,8 +109,6 @@ export class Digest {
     const isEnd = type === "BOOKMARK" && annotations?.[INITIAL_EVENTS_END] === "true";
     if (isEnd || state.resourceVersion !== null) state.resourceVersion = resourceVersion;
     if (type === "BOOKMARK") return;
-    if (type === "ADDED") state.count++;
-    if (type === "DELETED") state.count--;
     const reduced = type === "DELETED" ? null : this.#options.reduce(object);
     if (reduced === null) state.retained.delete(objectKey(object));
     else state.retained.set(objectKey(object), reduced);
@@ -128,5 +121,5 @@ function refusalOf(error: Error): StartupError {
 }
 
 function emptyState(): State {
-  return { retained: new Map(), count: 0, resourceVersion: null };
+  return { retained: new Map(), resourceVersion: null };
 }

@@ -4,6 +4,7 @@ import { pemBlocks } from "../../../store/base/tls/pem.ts";
 import { listRecords } from "../../addons/manifests/record_store.ts";
 import type { Problem } from "../../api/diagnose.ts";
 import type { KubeObject } from "../../api/meta.ts";
+import { HEALTHY_FIELD } from "../../api/kinds/pod/healthy.ts";
 import {
   apiServices,
   daemonSets,
@@ -78,8 +79,8 @@ export function observeStatus(
     if (quorum !== null) throw new StartupError(quorum.what, quorum.advice);
     const { mtime } = await Deno.stat(join(dataDir, "pki/ca.crt"));
     const ownNodes = follow(client, nodes, reduceNode);
-    const ownPods = follow(client, pods, reducePod);
-    const nodeLeases = follow(client, leases, reduceLease, "kube-node-lease");
+    const ownPods = follow(client, pods, reducePod, { fieldSelector: `${HEALTHY_FIELD}=false` });
+    const nodeLeases = follow(client, leases, reduceLease, { namespace: "kube-node-lease" });
     const workloads = [deployments, statefulSets, daemonSets, jobs]
       .map((resource) => follow(client, resource, (one) => ({ ...one, kind: resource.kind })));
     const volumes = follow(client, persistentVolumes);
@@ -99,6 +100,7 @@ export function observeStatus(
     const kept = remember(CLOCKS_MILLIS, () => observeKeptObjects(client));
     const refusals = remember(CLOCKS_MILLIS, () => observeWaiting(client, ownNodes.list()));
     const manifests = remember(CLOCKS_MILLIS, () => listRecords(client).catch(() => []));
+    const podCount = remember(0, () => countPods(client));
     const paths = remember(PATHS_MILLIS, () => observePaths(dataDir));
     try {
       await Promise.all(followed.map(({ ready }) => ready)).catch(blameStart(dataDir));
@@ -106,14 +108,17 @@ export function observeStatus(
       while (goesOn) {
         const servers = await observeServers(dataDir);
         const { urls, ...times } = await clocks();
+        const allPods = await podCount();
         const listed = ownNodes.list();
+        const otherPods = ownPods.list();
         goesOn = await show(planStatus({
           dataDir: resolve(dataDir),
           servers,
           nodes: listed,
           releases: releasesOf(servers, await systemLeases(), listed),
-          pods: ownPods.list(),
-          runningPods: ownPods.omitted,
+          pods: otherPods,
+          // The count and the watch can be some revisions apart.
+          runningPods: Math.max(0, allPods - otherPods.length),
           keptVolumes: keptVolumes(listed, volumes.list()),
           volumesDirectories: volumesDirectories(listed, volumes.list()),
           workloads: workloads.flatMap((digest) => digest.list()),
@@ -135,6 +140,11 @@ export function observeStatus(
       for (const digest of followed) digest.stop();
     }
   }).catch((error) => blameAuthority(dataDir, error));
+}
+
+async function countPods(client: Client): Promise<number> {
+  const { items, metadata } = await client.list(pods, { limit: 1 });
+  return items.length + (metadata.remainingItemCount ?? 0);
 }
 
 function observeSystemLeases(client: Client): Promise<readonly KubeObject[]> {
@@ -193,9 +203,9 @@ function follow(
   client: Client,
   resource: Resource,
   reduce: DigestOptions["reduce"] = (object) => object,
-  namespace?: string,
+  selection: Pick<DigestOptions, "fieldSelector" | "namespace"> = {},
 ): Digest {
-  return new Digest({ client, clock: systemClock, resource, reduce, namespace });
+  return new Digest({ client, clock: systemClock, resource, reduce, ...selection });
 }
 
 async function observeClocks(client: Client, followed: Digest) {

@@ -67,7 +67,7 @@ Deno.test("an old lease within its long duration is neither awaited nor used", a
   assert.deepEqual(await readNodeLeases({ list: () => all }, clock), [all[0]]);
 });
 
-Deno.test("running pods are only counted, also after changes and a broken watch", async () => {
+Deno.test("running pods are not retained, also after changes and a broken watch", async () => {
   const clock = new ManualClock();
   const api = new MemoryApi(clock);
   const client = api.client();
@@ -90,23 +90,23 @@ Deno.test("running pods are only counted, also after changes and a broken watch"
   const followed = new Digest({ client: { watch }, clock, resource: pods, reduce: reducePod });
   const seen = async () => {
     await clock.advance(2_000);
-    return [followed.omitted, ...followed.list().map(({ metadata }) => metadata.name).sort()];
+    return followed.list().map(({ metadata }) => metadata.name).sort();
   };
-  assert.deepEqual(await seen(), [3, "d"]);
+  assert.deepEqual(await seen(), ["d"]);
   await report("d", { phase: "Running" });
   await report("a", {
     containerStatuses: [{ state: { waiting: { reason: "CrashLoopBackOff" } } }],
   });
-  assert.deepEqual(await seen(), [3, "a"]);
+  assert.deepEqual(await seen(), ["a"]);
   stream!.close();
-  await client.delete(pods, { namespace: "default", name: "b" }, { gracePeriodSeconds: 0 });
-  assert.deepEqual(await seen(), [2, "a"], "the watch resumes");
+  await report("b", { phase: "Failed" });
+  assert.deepEqual(await seen(), ["a", "b"], "the watch resumes");
   isDown = true;
   stream!.close();
   await client.delete(pods, { namespace: "default", name: "a" }, { gracePeriodSeconds: 0 });
-  assert.deepEqual(await seen(), [2, "a"], "the last known state remains");
+  assert.deepEqual(await seen(), ["a", "b"], "the last known state remains");
   isDown = false;
-  assert.deepEqual(await seen(), [2]);
+  assert.deepEqual(await seen(), ["b"]);
   followed.stop();
 });
 

@@ -11,6 +11,7 @@ import { clientMetadataExcept, restoreFields } from "../prepare.ts";
 import { copyAppArmor } from "./app_armor.ts";
 import { podColumns } from "./columns.ts";
 import { DEFAULT_GRACE_SECONDS, setPodDefaults } from "./defaults.ts";
+import { HEALTHY_FIELD, isHealthy } from "./healthy.ts";
 import { spellOutLabelKeys } from "./label_keys.ts";
 import { setPodLevelDefaults } from "./pod_level_defaults.ts";
 import { podSubresources } from "./subresources.ts";
@@ -112,6 +113,7 @@ export const podRules: Rules = {
     "status.podIP": text((pod) => pod.status?.podIPs?.[0]?.ip ?? pod.status?.podIP),
     "status.podIPs": text((pod) => pod.status?.podIPs?.[0]?.ip ?? pod.status?.podIP),
     "status.nominatedNodeName": text((pod) => pod.status?.nominatedNodeName),
+    [HEALTHY_FIELD]: text((pod) => String(isHealthy(pod))),
   },
   columns: podColumns,
   graceSeconds,
