@@ -79,8 +79,8 @@ export interface FleetNodesOptions {
 /** Shortest interval between two groups of heartbeats. */
 const SHORTEST_TICK_MILLIS = 100;
 const LONGEST_TICK_MILLIS = 1_000;
-/** The renewals of a tick share one sync of the store's log, and delay other work by about 8 ms. */
-const RENEWALS_PER_TICK = 100;
+/** The renewals of a tick share one sync of the store's log, and delay other work by up to 20 ms. */
+const RENEWALS_PER_TICK = 250;
 /** Limits how late the renewals of a small fleet are. */
 const FEWEST_TICKS_PER_INTERVAL = 10;
 const RETRY_MILLIS = 1_000;
