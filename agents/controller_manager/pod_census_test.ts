@@ -10,6 +10,8 @@ import type { Action, Controller } from "../runtime/controller.ts";
 import { disruptionController } from "./apps/plan_disruption_budget.ts";
 import { replicaSetController } from "./apps/plan_replica_set.ts";
 import { statefulSetController } from "./apps/stateful_set/plan_stateful_set.ts";
+import { indexSetOf } from "./batch/index_set.ts";
+import { indexesIn } from "./batch/job_state.ts";
 import { jobController } from "./batch/plan_job.ts";
 import type { ServedKinds } from "./kinds/served_kinds.ts";
 import { endpointSliceController } from "./network/plan_endpoint_slice.ts";
@@ -231,4 +233,36 @@ Deno.test("pods in the same groups share their list of groups", () => {
   const rules = { owner: { metadata: {} }, basis: [], classify: () => ({ groups: ["x", "y"] }) };
   const [first, second] = PodCensus.take(input, rules, () => all).rows("x");
   assert.equal(first.groups, second.groups);
+});
+
+Deno.test("the ties, indexes and values of a census equal those of its rows", () => {
+  const change = fc.record({
+    pod: fc.nat(11),
+    rank: fc.nat(13),
+    value: fc.nat(1),
+    kind: fc.nat(3),
+  });
+  fc.assert(fc.property(fc.array(change, { maxLength: 60, size: "max" }), (changes) => {
+    const world = new ObjectWorld([]);
+    const all = Array.from(
+      { length: 12 },
+      (_, at) => world.create(pods, { metadata: { name: `${at}` } }),
+    );
+    const classify = ({ metadata: { name = "" } }: Pod) => ({
+      groups: ["x"],
+      rank: Number(name) % 5,
+      value: `${name} 0`,
+    });
+    const rules = { owner: { metadata: {} }, basis: [], classify };
+    const census = PodCensus.take(world, rules, () => all.slice(0, 6) as Pod[]);
+    for (const { pod, rank, value, kind } of changes) {
+      const next = { groups: ["all", kind > 1 && "x"], rank, value: `${pod} ${value}` };
+      census.enter(`${pod}`, kind === 0 ? undefined : next);
+      const ranks = census.rows("x").map(({ rank }) => Number(rank));
+      assert.equal(census.hasTies("x"), new Set(ranks).size < ranks.length);
+      assert.deepEqual(indexesIn(census, "x"), indexSetOf(ranks));
+      assert.equal(census.podWith(next.value), kind === 0 ? undefined : all[pod]);
+      assert.equal(census.podWith(`${pod} ${1 - value}`), undefined);
+    }
+  }));
 });

@@ -15,6 +15,9 @@ import { PlanMemory } from "../../agents/runtime/plan_memory.ts";
 
 type Place = Parameters<View["get"]>[1];
 
+const REMOVED_FINALIZERS = "$deleteFromPrimitiveList/finalizers";
+type MetadataPatch = KubeObject["metadata"] & { readonly [REMOVED_FINALIZERS]?: readonly string[] };
+
 export class ObjectWorld {
   nowMillis = 1_767_225_600_000;
   /** `Reason message` of every event, in order. */
@@ -74,6 +77,7 @@ export class ObjectWorld {
     );
     await perform(actions, {
       client: this.#client as unknown as Client,
+      call: controller.call,
       recorder: { record: ({ reason, message }) => void this.events.push(`${reason} ${message}`) },
       onWritten() {},
       onDeleted() {},
@@ -84,6 +88,8 @@ export class ObjectWorld {
   /** The verbs that plans use, without validation. A patch changes only metadata. */
   readonly #client = {
     get: (resource: Resource, place: Place) => Promise.try(() => this.#find(resource, place)),
+    list: (resource: Resource, { namespace }: Partial<Place>) =>
+      Promise.resolve({ items: this.view.list(resource, namespace) }),
     create: (resource: Resource, object: KubeObject) =>
       this.#write({ kind: "create", resource, object }, () => {
         const { namespace, name = "" } = object.metadata;
@@ -102,7 +108,12 @@ export class ObjectWorld {
     patch: (resource: Resource, place: Place, { body }: { body: KubeObject }) =>
       this.#write({ kind: "patch", resource, place, body }, () => {
         const old = this.#find(resource, place);
-        return this.#put(resource, { ...old, metadata: { ...old.metadata, ...body.metadata } });
+        const { [REMOVED_FINALIZERS]: removed, ...fields }: MetadataPatch = body.metadata;
+        const metadata = { ...old.metadata, ...fields };
+        if (removed) {
+          metadata.finalizers = metadata.finalizers?.filter((it) => !removed.includes(it));
+        }
+        return this.#put(resource, { ...old, metadata });
       }),
     delete: (resource: Resource, place: Place, options?: DeleteOptions) =>
       Promise.try(() => {

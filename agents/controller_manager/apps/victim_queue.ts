@@ -1,5 +1,5 @@
 /**
- * PURE. The pods of large ReplicaSets in the order of victims.ts, retained between the steps of a
+ * PURE. The pods of large ReplicaSets and Jobs in the order of victims.ts, retained between the steps of a
  * scale-down. Time, and deletions on its node, can only move a pod back in that order. So a pod is
  * ranked again only when it comes first, when it changes, or when its node gets another pod.
  */
@@ -7,7 +7,7 @@ import type { KubeObject } from "../../api/meta.ts";
 import { pods } from "../../api/resources.ts";
 import type { Pod } from "../../api/types.ts";
 import type { Change } from "../../client/informer.ts";
-import type { View } from "../../runtime/controller.ts";
+import type { Action, View, Watch } from "../../runtime/controller.ts";
 import { Heap } from "../../runtime/heap.ts";
 import { controllerOf, ownedBy } from "../ownership.ts";
 import type { PodCensus } from "../pod_census.ts";
@@ -15,15 +15,16 @@ import { isActive } from "../pod_state.ts";
 import { compareRanks, rank, type Ranked } from "./victims.ts";
 
 /** A queue is dropped if it was not used for this long. */
-export const QUEUE_MILLIS = 30_000;
+const QUEUE_MILLIS = 30_000;
+const NO_KEYS: readonly string[] = [];
 
 /** One step of a scale-down. */
 export interface VictimRequest {
-  readonly replicaSet: KubeObject;
-  /** The ReplicaSets of the same owner, including this one. */
+  readonly owner: KubeObject;
+  /** The owners whose pods count as colocated: the ReplicaSets of a Deployment; none for a Job. */
   readonly family: readonly KubeObject[];
-  /** Has the ReplicaSet's pods; none of them waits for its adoption or release. */
-  readonly census: PodCensus;
+  /** Has the owner's pods; none of them waits for its adoption or release. */
+  readonly census: Pick<PodCensus, "pod" | "pods">;
   /** The group of its active pods. */
   readonly group: string;
   readonly count: number;
@@ -33,13 +34,18 @@ export interface VictimRequest {
 
 /** The queues of one controller; safe to lose. */
 export class VictimQueues {
-  /** By the key of the ReplicaSet. */
+  /** The controller must have this watch. */
+  readonly watch: Watch = {
+    resource: pods,
+    keysOf: () => NO_KEYS,
+    onChange: (change) => this.#observe(change),
+  };
+  /** By the key of the owner. */
   readonly #queues = new Map<string, VictimQueue>();
-  /** By the uid of each ReplicaSet whose pods they depend on. */
+  /** By the uid of each owner whose pods they depend on. */
   readonly #followers = new Map<string, Set<VictimQueue>>();
 
-  /** Must be called with every change of a pod. */
-  observe({ object, old }: Change): void {
+  #observe({ object, old }: Change): void {
     if (this.#queues.size === 0) return;
     for (const version of old === undefined ? [object] : [object, old]) {
       const followers = this.#followers.get(controllerOf(version)?.uid ?? "");
@@ -54,7 +60,7 @@ export class VictimQueues {
       this.#drop(key);
       queue = new VictimQueue(request);
       this.#queues.set(key, queue);
-      for (const uid of queue.family) {
+      for (const uid of queue.followed) {
         this.#followers.set(uid, (this.#followers.get(uid) ?? new Set()).add(queue));
       }
     }
@@ -63,20 +69,21 @@ export class VictimQueues {
 
   /**
    * Drops the queue of a key if it is no longer in use.
-   * @returns true if the key still has a queue
+   * @returns the next check, if the key still has a queue
    */
-  expire(key: string, nowMillis: number): boolean {
+  expire(key: string, nowMillis: number): Action[] {
     const queue = this.#queues.get(key);
-    if (queue === undefined) return false;
+    if (queue === undefined) return [];
     const isInUse = Math.abs(nowMillis - queue.usedMillis) < QUEUE_MILLIS;
-    if (!isInUse) this.#drop(key);
-    return isInUse;
+    if (isInUse) return [{ kind: "requeue", afterMillis: QUEUE_MILLIS }];
+    this.#drop(key);
+    return [];
   }
 
   #drop(key: string): void {
     const queue = this.#queues.get(key);
     this.#queues.delete(key);
-    for (const uid of queue?.family ?? []) {
+    for (const uid of queue?.followed ?? []) {
       const followers = this.#followers.get(uid)!;
       followers.delete(queue!);
       if (followers.size === 0) this.#followers.delete(uid);
@@ -92,16 +99,17 @@ interface Entry {
 }
 
 class VictimQueue {
-  /** The uids of the ReplicaSets of the same owner. */
-  readonly family: ReadonlySet<string>;
-  /** The names of the family's pods that have changed since the last step. */
+  /** The uids of the owner and its family. */
+  readonly followed: ReadonlySet<string>;
+  /** The names of their pods that have changed since the last step. */
   readonly changed = new Set<string>();
   usedMillis: number;
-  readonly #uid: string | undefined;
+  readonly #uid: string;
+  readonly #family: ReadonlySet<string>;
   readonly #heap = new Heap<Entry>((left, right) =>
     compareRanks(left.ranked, right.ranked) || left.arrival - right.arrival
   );
-  /** The entries of the ReplicaSet's active pods, by name. */
+  /** The entries of the owner's active pods, by name. */
   readonly #entries = new Map<string, Entry>();
   /** The node of each active, bound pod of the family, by name. */
   readonly #nodes = new Map<string, string>();
@@ -109,9 +117,10 @@ class VictimQueue {
   readonly #onNode = new Map<string, Set<string>>();
   #arrivals = 0;
 
-  constructor({ replicaSet, family, census, group, view, nowMillis }: VictimRequest) {
-    this.#uid = replicaSet.metadata.uid;
-    this.family = new Set(family.map(({ metadata }) => metadata.uid!));
+  constructor({ owner, family, census, group, view, nowMillis }: VictimRequest) {
+    this.#uid = owner.metadata.uid!;
+    this.#family = new Set(family.map(({ metadata }) => metadata.uid!));
+    this.followed = new Set(this.#family).add(this.#uid);
     this.usedMillis = nowMillis;
     for (const member of family) {
       for (const pod of ownedBy<Pod>(member, pods, view)) this.#place(pod.metadata.name!, pod);
@@ -119,11 +128,11 @@ class VictimQueue {
     for (const pod of census.pods(group)) this.#enter(pod);
   }
 
-  isValidFor({ replicaSet, family, nowMillis }: VictimRequest): boolean {
-    const isSameFamily = family.length === this.family.size &&
-      family.every(({ metadata }) => this.family.has(metadata.uid!));
+  isValidFor({ owner, family, nowMillis }: VictimRequest): boolean {
+    const isSameFamily = family.length === this.#family.size &&
+      family.every(({ metadata }) => this.#family.has(metadata.uid!));
     const isMostlyVoid = this.#heap.size > 8 * this.#entries.size;
-    return replicaSet.metadata.uid === this.#uid && isSameFamily && !isMostlyVoid &&
+    return owner.metadata.uid === this.#uid && isSameFamily && !isMostlyVoid &&
       nowMillis >= this.usedMillis;
   }
 
@@ -143,7 +152,7 @@ class VictimQueue {
     return taken.map(({ ranked }) => ranked.pod);
   }
 
-  #update({ replicaSet: { metadata: { namespace } }, census, view }: VictimRequest): void {
+  #update({ owner: { metadata: { namespace } }, census, view }: VictimRequest): void {
     const fuller = new Set<string>();
     for (const name of this.changed) {
       const before = this.#nodes.get(name);
@@ -164,7 +173,7 @@ class VictimQueue {
   #place(name: string, pod: Pod | undefined): void {
     this.#onNode.get(this.#nodes.get(name) ?? "")?.delete(name);
     const node = pod?.spec.nodeName;
-    if (!node || !isActive(pod) || !this.family.has(controllerOf(pod)?.uid ?? "")) {
+    if (!node || !isActive(pod) || !this.#family.has(controllerOf(pod)?.uid ?? "")) {
       return void this.#nodes.delete(name);
     }
     this.#nodes.set(name, node);

@@ -17,7 +17,7 @@ import {
 const FIRST_MILLIS = 10_000;
 const LONGEST_MILLIS = 600_000;
 /** More failures than these make no longer wait. */
-const MAX_REMEMBERED = 7;
+export const MAX_REMEMBERED = 7;
 
 interface Failures {
   readonly jobUid: string | undefined;

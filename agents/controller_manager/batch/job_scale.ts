@@ -4,11 +4,12 @@
  */
 import { pods } from "../../api/resources.ts";
 import type { Pod } from "../../api/types.ts";
-import type { Action, Write } from "../../runtime/controller.ts";
+import { objectKey } from "../../client/lister.ts";
+import type { Action, View, Write } from "../../runtime/controller.ts";
+import type { VictimQueues } from "../apps/victim_queue.ts";
 import { chooseVictims } from "../apps/victims.ts";
-import { isTerminating } from "../pod_state.ts";
 import { type FailureMemory, untilIndexReplacement, untilReplacement } from "./backoff.ts";
-import { firstMissing, indexSetOf, union } from "./index_set.ts";
+import { firstMissing, union } from "./index_set.ts";
 import type { Ending } from "./job_ending.ts";
 import {
   awaitsEnd,
@@ -17,7 +18,7 @@ import {
   isTracked,
   TRACKING_FINALIZER,
 } from "./job_pods.ts";
-import { activeIndexes, GROUPS, type JobState } from "./job_state.ts";
+import { GROUPS, indexesIn, type JobState, NO_INDEX } from "./job_state.ts";
 import { createPod } from "./new_pod.ts";
 import { deletesPod } from "../pod_writes.ts";
 import { after } from "../../runtime/in_order.ts";
@@ -34,8 +35,11 @@ export interface Scaling {
   readonly waitMillis?: number;
 }
 
-export interface ScaleTime {
+export interface ScaleInput {
   readonly memory: FailureMemory;
+  /** Absent if the plan must not rely on earlier ones. */
+  readonly queues?: VictimQueues;
+  readonly view: View;
   readonly nowMillis: number;
 }
 
@@ -46,7 +50,7 @@ export const NOTHING: Scaling = { writes: [], created: 0, deleted: [] };
  * success each has to lose it first.
  */
 export function endPods({ job, census }: JobState, { kind }: Ending): Scaling {
-  const active = census.pods(GROUPS.active).filter((pod) => kind === "failure" || !isTracked(pod));
+  const active = census.pods(kind === "failure" ? GROUPS.active : GROUPS.released);
   return {
     writes: batchOf(active.map((pod) => deletesPod(job, pod))),
     created: 0,
@@ -54,20 +58,21 @@ export function endPods({ job, census }: JobState, { kind }: Ending): Scaling {
   };
 }
 
-export function scale(state: JobState, time: ScaleTime): Scaling {
+export function scale(state: JobState, input: ScaleInput): Scaling {
   const { job, active } = state;
   const isSuspended = job.spec.suspend === true;
   const wanted = isSuspended ? 0 : wantedActive(state);
-  const extra = extraPods(state, { count: active - wanted, nowMillis: time.nowMillis });
-  if (extra.length > 0) {
-    const deleted = isSuspended ? extra : extra.slice(0, BURST);
+  const deleted = isSuspended
+    ? state.census.pods(GROUPS.active)
+    : extraPods(state, active - wanted, input);
+  if (deleted.length > 0) {
     // These neither succeed nor fail, so nothing may count them.
     const releases = deleted.map((pod) => isTracked(pod) ? [releasePod(pod)] : []);
     const deletes = deleted.flatMap((pod, at) => after(releases[at], [deletesPod(job, pod)]));
     return { writes: [...batchOf(releases.flat()), ...batchOf(deletes)], created: 0, deleted };
   }
   const missing = wanted - active - (awaitsEnd(job) ? state.terminating : 0);
-  return missing > 0 ? addPods(state, Math.min(missing, BURST), time) : NOTHING;
+  return missing > 0 ? addPods(state, Math.min(missing, BURST), input) : NOTHING;
 }
 
 /** Removes the finalizer, regardless of other changes to the pod. */
@@ -92,30 +97,46 @@ function wantedActive({ job, succeeded, active }: JobState): number {
   return Math.max(0, Math.min(completions - succeeded, parallelism));
 }
 
-/** Pods to delete: those with an invalid or duplicate index, then the surplus. */
-function extraPods(
-  { job, census }: JobState,
-  { count, nowMillis }: { readonly count: number; readonly nowMillis: number },
-): readonly Pod[] {
-  const isValid = (index: number, at: number, all: number[]) => index > (all[at - 1] ?? -1);
-  if (count <= 0 && (!isIndexed(job) || activeIndexes(census).every(isValid))) return [];
+/**
+ * The next pods to delete: those with an invalid or duplicate index, then the surplus.
+ * @param surplus active pods beyond the wanted number
+ */
+function extraPods(state: JobState, surplus: number, input: ScaleInput): readonly Pod[] {
+  const { job, census, active } = state;
+  const { queues, view, nowMillis } = input;
+  const rows = census.rows(GROUPS.active);
+  if (rows[BURST - 1]?.rank === NO_INDEX) return census.pods(GROUPS.active, 0, BURST);
+  if (isIndexed(job) && (rows[0]?.rank === NO_INDEX || census.hasTies(GROUPS.active))) {
+    return withWrongIndexes(state, surplus, nowMillis).slice(0, BURST);
+  }
+  const count = Math.min(surplus, BURST);
+  if (count <= 0) return [];
+  if (surplus === active) return census.pods(GROUPS.active, 0, count);
+  if (queues === undefined || active <= BURST) {
+    return chooseVictims({ pods: census.pods(GROUPS.active), related: [], count, nowMillis });
+  }
+  const request = { owner: job, family: [], census, group: GROUPS.active, count, view, nowMillis };
+  return queues.choose(objectKey(job), request);
+}
+
+/** All pods to delete of an Indexed job that has invalid or duplicate indexes. */
+function withWrongIndexes({ job, census }: JobState, surplus: number, nowMillis: number): Pod[] {
   const active = census.pods(GROUPS.active);
   const choose = (some: readonly Pod[], most: number) =>
     chooseVictims({ pods: some, related: [], count: Math.max(0, most), nowMillis });
-  if (!isIndexed(job)) return choose(active, count);
   const byIndex = Map.groupBy(active, (pod) => completionIndex(pod, job));
   const extra = [...byIndex].flatMap(([index, same]) =>
     index === undefined ? same : choose(same, same.length - 1)
   );
   const chosen = new Set(extra);
   const left = active.filter((pod) => !chosen.has(pod));
-  return [...extra, ...choose(left, count - extra.length)];
+  return [...extra, ...choose(left, surplus - extra.length)];
 }
 
-function addPods(state: JobState, count: number, time: ScaleTime): Scaling {
+function addPods(state: JobState, count: number, input: ScaleInput): Scaling {
   const { job, indexes } = state;
   const isPerIndex = job.spec.backoffLimitPerIndex !== undefined;
-  const wait = isPerIndex ? 0 : untilReplacement(state, time);
+  const wait = isPerIndex ? 0 : untilReplacement(state, input);
   if (wait > 0) return { ...NOTHING, waitMillis: wait };
   if (indexes === undefined) {
     // All pods of a job without indexes are equal, so one write serves for each of them.
@@ -123,7 +144,7 @@ function addPods(state: JobState, count: number, time: ScaleTime): Scaling {
   }
   const waits = pendingIndexes(state, count).map((index) => ({
     index,
-    millis: isPerIndex ? untilIndexReplacement(indexes.replaceable.get(index), time.nowMillis) : 0,
+    millis: isPerIndex ? untilIndexReplacement(indexes.replaceable.get(index), input.nowMillis) : 0,
   }));
   const due = waits.filter(({ millis }) => millis === 0);
   if (due.length === 0 && waits.length > 0) {
@@ -144,13 +165,12 @@ function creation(writes: readonly Write[]): Scaling {
 }
 
 /** The lowest indexes that neither ended nor have a pod. */
-function pendingIndexes({ job, pods, census, indexes }: JobState, count: number): number[] {
-  const awaited = awaitsEnd(job) ? pods.filter(isTerminating) : [];
+function pendingIndexes({ job, census, indexes }: JobState, count: number): number[] {
   const taken = union(
     indexes!.succeeded,
     indexes!.failed ?? [],
-    indexSetOf(activeIndexes(census)),
-    indexSetOf(awaited.flatMap((pod) => completionIndex(pod, job) ?? [])),
+    indexesIn(census, GROUPS.active),
+    awaitsEnd(job) ? indexesIn(census, GROUPS.terminating) : [],
   );
   return firstMissing(taken, { most: count, below: job.spec.completions ?? 0 });
 }

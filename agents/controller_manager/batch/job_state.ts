@@ -5,12 +5,15 @@
  * Source: pkg/controller/job/job_controller.go (v1.36).
  */
 import { isReady } from "../../api/conditions.ts";
+import { firstPassed } from "../../api/lists.ts";
 import type { Job, JobStatus, Pod } from "../../api/types.ts";
 import type { Classification, PodCensus } from "../pod_census.ts";
 import { isActive, isTerminating } from "../pod_state.ts";
+import { MAX_REMEMBERED } from "./backoff.ts";
 import {
   countIndexes,
   hasIndex,
+  type IndexRange,
   type IndexSet,
   indexSetOf,
   parseIndexes,
@@ -23,20 +26,30 @@ import {
   FAILURES_ANNOTATION,
   hasFailed,
   IGNORED_FAILURES_ANNOTATION,
+  isDismissed,
   isIndexed,
   isTracked,
   restartsOf,
 } from "./job_pods.ts";
 import { evaluateFailure } from "./pod_failure_policy.ts";
 
+/** The rank of a pod without a valid index. */
+export const NO_INDEX = -1;
+
 /** The groups of a Job's pods, in the order of their indexes if they have some. */
 export const GROUPS = {
   /** Succeeded and without the finalizer; in the order of their ends, and in no other group. */
   done: "done",
-  open: "open",
+  /** The same for failed pods that are not being deleted; only the back-off reads them. */
+  lost: "lost",
+  /** With the finalizer. */
+  tracked: "tracked",
   active: "active",
+  /** Active and without the finalizer. */
+  released: "released",
   ready: "ready",
-  /** Not active, or with restarted containers. */
+  terminating: "terminating",
+  /** They wait to be counted, have restarted containers, or fail the Job by its policy. */
   notable: "notable",
 } as const;
 
@@ -57,7 +70,7 @@ export interface JobState {
   readonly job: Job;
   /** The value of a row is the pod's uid. */
   readonly census: PodCensus<string>;
-  /** The notable pods, the last success, and active pods that are recorded as ended. */
+  /** The notable pods, the last success and failures, and pods that are recorded as ended. */
   readonly pods: readonly Pod[];
   readonly active: number;
   readonly ready: number;
@@ -77,38 +90,50 @@ export interface JobState {
 }
 
 export function classifyPod(pod: Pod, job: Job): Classification<string> {
-  if (hasSucceeded(pod) && !isTracked(pod)) {
-    return { groups: [GROUPS.done], rank: endedMillis(pod) || 0 };
+  const tracked = isTracked(pod);
+  if (hasSucceeded(pod) && !tracked) return { groups: [GROUPS.done], rank: endedMillis(pod) || 0 };
+  const isLost = !tracked && pod.status?.phase === "Failed" && !isDismissed(pod);
+  if (isLost && evaluateFailure(job, pod).message === undefined) {
+    return { groups: [GROUPS.lost], rank: endedMillis(pod) || 0 };
   }
   const active = isActive(pod);
-  const notable = !active || restartsOf([pod]) > 0;
+  const notable = !(active || isDismissed(pod)) || restartsOf([pod]) > 0;
   return {
     groups: [
-      GROUPS.open,
+      tracked && GROUPS.tracked,
       active && GROUPS.active,
+      active && !tracked && GROUPS.released,
       active && isReady(pod) && GROUPS.ready,
+      isTerminating(pod) && GROUPS.terminating,
       notable && GROUPS.notable,
     ],
-    rank: isIndexed(job) ? completionIndex(pod, job) ?? -1 : 0,
+    rank: isIndexed(job) ? completionIndex(pod, job) ?? NO_INDEX : 0,
     value: uidOf(pod),
   };
 }
 
-/** The indexes of an Indexed job's active pods, in ascending order; -1 = invalid. */
-export function activeIndexes(census: PodCensus<string>): number[] {
-  return census.rows(GROUPS.active).map(({ rank }) => Number(rank));
+/** The indexes of a group of an Indexed job's pods. It can include `NO_INDEX`. */
+export function indexesIn(census: PodCensus<string>, group: string): IndexSet {
+  const rows = census.rows(group);
+  if (census.hasTies(group)) return indexSetOf(rows.map(({ rank }) => Number(rank)));
+  const ranges: IndexRange[] = [];
+  for (let start = 0; start < rows.length;) {
+    const first = Number(rows[start].rank);
+    const length = firstPassed(rows.length - start, (at) => rows[start + at].rank !== first + at);
+    ranges.push([first, first + length - 1]);
+    start += length;
+  }
+  return ranges;
 }
 
 /** @param failures uids of the pods in the memory of the back-off */
 export function stateOf(job: Job, census: PodCensus<string>, failures: Iterable<string>): JobState {
   const { succeeded = [], failed = [] } = job.status?.uncountedTerminatedPods ?? {};
   const ended = new Set([...succeeded, ...failed, ...failures]);
-  // Such a pod is active if the informer of pods lags, or after a restore of the store.
-  const revived = (ended.size === 0 ? [] : census.rows(GROUPS.active))
-    .filter(({ value }) => ended.has(value)).map(({ name }) => census.pod(name)!);
-  const pods = [
-    ...new Set([...census.pods(GROUPS.notable), ...census.pods(GROUPS.done, -1), ...revived]),
-  ];
+  // Such a pod can be active if the informer of pods lags, or after a restore of the store.
+  const recorded = [...ended].flatMap((uid) => census.podWith(uid) ?? []);
+  const last = [...census.pods(GROUPS.done, -1), ...census.pods(GROUPS.lost, -MAX_REMEMBERED)];
+  const pods = [...new Set([...census.pods(GROUPS.notable), ...last, ...recorded])];
   const { counted, uncounted } = countReleased(job.status ?? {}, pods);
   const isNew = (pod: Pod) =>
     isTracked(pod) && !uncounted.succeeded.has(uidOf(pod)) && !uncounted.failed.has(uidOf(pod)) &&
@@ -122,7 +147,7 @@ export function stateOf(job: Job, census: PodCensus<string>, failures: Iterable<
     census,
     active: census.count(GROUPS.active),
     ready: census.count(GROUPS.ready),
-    terminating: pods.filter(isTerminating).length,
+    terminating: census.count(GROUPS.terminating),
     counted,
     uncounted,
     succeeded: indexes === undefined
@@ -167,7 +192,7 @@ function indexStateOf(job: Job, pods: readonly Pod[], census: PodCensus<string>)
     parseIndexes(job.status?.failedIndexes, completions),
     indexesOf(tracked.filter((pod) => isLastFailure(job, pod, backoffLimitPerIndex))),
   );
-  const settled = union(succeeded, failed, indexSetOf(activeIndexes(census)));
+  const settled = union(succeeded, failed, indexesIn(census, GROUPS.active));
   return { succeeded, failed, replaceable: replaceableOf(job, tracked, settled) };
 }
 

@@ -28,7 +28,8 @@ export function countPods(state: JobState, ending: Ending | undefined): Counting
   const failed = new Set(uncounted.failed);
   const released: Pod[] = [];
   const releasesAll = job.metadata.deletionTimestamp !== undefined || ending !== undefined;
-  for (const pod of releasesAll ? state.census.pods(GROUPS.open) : state.pods) {
+  const candidates = releasesAll ? state.census.pods(GROUPS.tracked, 0, MAX_UNCOUNTED) : state.pods;
+  for (const pod of candidates) {
     if (released.length >= MAX_UNCOUNTED) break;
     if (!isTracked(pod) || !(releasesAll || isReleasable(pod, state))) continue;
     released.push(pod);

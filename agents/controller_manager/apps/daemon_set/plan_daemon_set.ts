@@ -90,7 +90,10 @@ function planDaemonSet(key: string, input: PlanInput, backoff: FailureBackoff): 
     view,
   });
   const hash = hashOf(history.latest);
-  const { groups, hashes, singlePods, strays } = Census.take({ set, selector, hash }, input)
+  const { groups, hashes, samples, singlePods, strays } = Census.take(
+    { set, selector, hash },
+    input,
+  )
     .survey();
   const members = claim<Pod>({ ...owner, resource: pods, view, controlled: singlePods });
   // Adopted and released objects arrive as changes; the next plan continues from there.
@@ -103,7 +106,7 @@ function planDaemonSet(key: string, input: PlanInput, backoff: FailureBackoff): 
   const status = statusOf(daemon, history.collisionCount);
   const actions: Action[] = inOrder(history.writes, statusWrite(daemonSets, set, status));
   const { minReadySeconds } = set.spec;
-  const wait = untilNextAvailable(members.owned, { minReadySeconds, nowMillis });
+  const wait = untilNextAvailable(samples, { minReadySeconds, nowMillis });
   if (wait !== undefined) actions.push({ kind: "requeue", afterMillis: wait });
   actions.push(...after(history.writes, planPods(daemon, backoff, backoffId)));
   actions.push(...truncate(set, history.older, (revision) => hashes.has(hashOf(revision)), true));

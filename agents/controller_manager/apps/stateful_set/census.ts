@@ -2,7 +2,7 @@
 import { isReady, isTerminal } from "../../../api/conditions.ts";
 import type { Pod, StatefulSet } from "../../../api/types.ts";
 import type { PlanInput } from "../../../runtime/controller.ts";
-import { type Classification, type PodCensus, PROVISIONAL } from "../../pod_census.ts";
+import { type Classification, type PodCensus, waitingUntil } from "../../pod_census.ts";
 import { untilAvailableMillis } from "../../pod_state.ts";
 import { REVISION_LABEL } from "../controller_revisions.ts";
 import { isInRange, ordinalOf, withIdentity } from "./identity.ts";
@@ -33,9 +33,13 @@ export function isRunningAndReady(pod: Pod): boolean {
 
 /** Ready for long enough, even if it is terminating. */
 export function isAvailable(set: StatefulSet, pod: Pod, nowMillis: number): boolean {
-  const { minReadySeconds = 0 } = set.spec;
-  const wait = untilAvailableMillis(pod, { minReadySeconds, nowMillis });
+  const wait = waitOf(set, pod, nowMillis);
   return wait !== undefined && wait <= 0;
+}
+
+function waitOf(set: StatefulSet, pod: Pod, nowMillis: number): number | undefined {
+  const { minReadySeconds = 0 } = set.spec;
+  return untilAvailableMillis(pod, { minReadySeconds, nowMillis });
 }
 
 /** @param latest name of the latest revision */
@@ -51,6 +55,7 @@ export function classifyMember(
   const leaving = pod.metadata.deletionTimestamp !== undefined;
   const ready = isRunningAndReady(pod);
   const available = isAvailable(set, pod, nowMillis);
+  const waitMillis = waitOf(set, pod, nowMillis) ?? 0;
   const writes = new StatefulWrites(set, view);
   const isDue = set.spec.podManagementPolicy === "Parallel"
     ? !leaving && (!wanted || isTerminal(pod))
@@ -69,7 +74,7 @@ export function classifyMember(
       ready && available && GROUPS.available,
       wanted && (leaving || !available) && GROUPS.unavailable,
       outdated && (ready ? GROUPS.outdatedReady : GROUPS.outdatedUnready),
-      isReady(pod) && !available && PROVISIONAL,
+      waitMillis > 0 && waitingUntil(nowMillis + waitMillis),
     ],
   };
 }

@@ -13,7 +13,6 @@ import type { Action, Controller, PlanInput, View } from "../../../runtime/contr
 import { OWNER_RETRIES } from "../../../runtime/retries.ts";
 import { statusWrite } from "../../../runtime/status_write.ts";
 import { BY_CONTROLLER, controllerIndex, controllerOf } from "../../ownership.ts";
-import { untilNextAvailable } from "../../pod_state.ts";
 import {
   claimRevisions,
   type History,
@@ -25,7 +24,7 @@ import { identityOf } from "./identity.ts";
 import { planMembers } from "./members.ts";
 import { statusOf } from "./status.ts";
 import { after } from "../../../runtime/in_order.ts";
-import { claimPods, type PodCensus, PROVISIONAL } from "../../pod_census.ts";
+import { claimPods, type PodCensus } from "../../pod_census.ts";
 import { classifyMember, GROUPS } from "./census.ts";
 import { podProgress } from "../../pod_progress.ts";
 
@@ -120,8 +119,7 @@ export function planStatefulSet(
   // The status and new pods name the latest revision.
   const revised = isLeaving ? [] : history.writes;
   const actions: Action[] = [...revised, ...after(revised, statusWrite(statefulSets, set, status))];
-  const { minReadySeconds } = set.spec;
-  const wait = untilNextAvailable(census.pods(PROVISIONAL), { minReadySeconds, nowMillis });
+  const wait = census.untilDue(nowMillis);
   if (wait !== undefined) actions.push({ kind: "requeue", afterMillis: wait });
   actions.push(...after(revised, work.actions));
   if (!isLeaving) actions.push(...forgetOld(set, { history, current, census }));
