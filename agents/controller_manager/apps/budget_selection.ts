@@ -3,9 +3,8 @@ import type { KubeObject } from "../../api/meta.ts";
 import { disruptionBudgets, pods, replicaSets } from "../../api/resources.ts";
 import { fromLabelSelector } from "../../api/selector.ts";
 import type { Pod, PodDisruptionBudget } from "../../api/types.ts";
-import { objectKey } from "../../client/lister.ts";
 import type { View } from "../../runtime/controller.ts";
-import { ownedBy, SPEC_SELECTOR } from "../ownership.ts";
+import { controllerOf, ownedBy, SPEC_SELECTOR } from "../ownership.ts";
 
 export function podsOf({ metadata, spec }: PodDisruptionBudget, view: View): readonly Pod[] {
   const selector = fromLabelSelector(spec.selector);
@@ -17,14 +16,29 @@ export function budgetsOf(pod: KubeObject, view: View): readonly PodDisruptionBu
   return view.selecting(disruptionBudgets, SPEC_SELECTOR, pod);
 }
 
-/** Keys of the budgets that count the replicas of a controller of pods, or of a Deployment. */
-export function budgetsOfController(controller: KubeObject, view: View): string[] {
-  const owned = [controller, ...ownedBy(controller, replicaSets, view)]
-    .flatMap((owner) => ownedBy(owner, pods, view));
-  // Replicas usually share one object with their labels.
-  const budgets = owned.filter((pod, at) =>
-    at === 0 || pod.metadata.labels !== owned[at - 1].metadata.labels
-  )
-    .flatMap((pod) => budgetsOf(pod, view));
-  return [...new Set(budgets)].map(objectKey);
+/** The controllers of each budget's pods, as its last plan found them; safe to lose. */
+export class CountedControllers {
+  /** Their uids, by the key of the budget. */
+  readonly #ofBudget = new Map<string, readonly string[]>();
+  /** The keys of the budgets, by the uid of the controller. */
+  readonly #budgets = new Map<string, Set<string>>();
+
+  /** @param samples one pod of each controller; none for a deleted budget */
+  set(key: string, samples: readonly Pod[]): void {
+    for (const uid of this.#ofBudget.get(key) ?? []) {
+      const keys = this.#budgets.get(uid);
+      keys?.delete(key);
+      if (keys?.size === 0) this.#budgets.delete(uid);
+    }
+    const uids = samples.flatMap((pod) => controllerOf(pod)?.uid ?? []);
+    for (const uid of uids) this.#budgets.set(uid, (this.#budgets.get(uid) ?? new Set()).add(key));
+    if (uids.length === 0) this.#ofBudget.delete(key);
+    else this.#ofBudget.set(key, uids);
+  }
+
+  /** Keys of the budgets that count the replicas of a controller of pods, or of a Deployment. */
+  budgetsOf(controller: KubeObject, view: View): string[] {
+    const owners = [controller, ...ownedBy(controller, replicaSets, view)];
+    return owners.flatMap(({ metadata }) => Array.from(this.#budgets.get(metadata.uid!) ?? []));
+  }
 }

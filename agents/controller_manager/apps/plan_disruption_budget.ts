@@ -16,7 +16,7 @@ import { statusWrite } from "../../runtime/status_write.ts";
 import { BY_CONTROLLER, controllerIndex, controllerOf } from "../ownership.ts";
 import { type KindsController, scaledVersionOf, type ServedKinds } from "../kinds/served_kinds.ts";
 import { readScales, type Scale, type ScaleRead, withScale, WORKLOADS } from "./budget_scale.ts";
-import { budgetsOf, budgetsOfController, podsOf } from "./budget_selection.ts";
+import { budgetsOf, CountedControllers, podsOf } from "./budget_selection.ts";
 import { PodCensus } from "../pod_census.ts";
 
 /** An eviction that was allowed counts as under way for this long. */
@@ -29,6 +29,9 @@ const OF_CONTROLLER = "controller ";
 
 /** The row of run.ts. */
 export function disruptionController(kinds: ServedKinds, workers = 1): KindsController {
+  const counted = new CountedControllers();
+  const budgetsOfController = (controller: KubeObject, view: View) =>
+    counted.budgetsOf(controller, view);
   return {
     name: "controllermanager",
     workers,
@@ -51,7 +54,6 @@ export function disruptionController(kinds: ServedKinds, workers = 1): KindsCont
         keysOf: (pod, view) => budgetsOf(pod, view).map(objectKey),
         keysIn: disruptionBudgets,
         ignoreUpdate: isSameHealth,
-        indexes: { [BY_CONTROLLER]: controllerIndex },
       },
       ...WORKLOADS.map((resource): Watch => ({
         resource,
@@ -69,15 +71,23 @@ export function disruptionController(kinds: ServedKinds, workers = 1): KindsCont
         ignoreUpdate: (object, old) => semanticEqual(object.spec, old.spec),
       },
     keysOfKind: (_, view) => view.list(disruptionBudgets).map(objectKey),
-    plan: (key, input) => planDisruptionBudget(key, input, kinds),
+    plan: (key, input) => planDisruptionBudget(key, input, kinds, counted),
     call: (request, client) => readScales(request as ScaleRead[], client),
   };
 }
 
-function planDisruptionBudget(key: string, input: PlanInput, kinds: ServedKinds): Action[] {
+function planDisruptionBudget(
+  key: string,
+  input: PlanInput,
+  kinds: ServedKinds,
+  counted: CountedControllers,
+): Action[] {
   const { view } = input;
   const budget = view.get<PodDisruptionBudget>(disruptionBudgets, parseObjectKey(key));
-  if (budget === undefined) return [];
+  if (budget === undefined) {
+    counted.set(key, []);
+    return [];
+  }
   const selected = PodCensus.take(input, {
     owner: budget,
     basis: [budget.metadata.generation],
@@ -93,6 +103,7 @@ function planDisruptionBudget(key: string, input: PlanInput, kinds: ServedKinds)
   }, () => podsOf(budget, view));
   const samples = selected.groups.filter((group) => group.startsWith(OF_CONTROLLER))
     .flatMap((group) => selected.pods(group, 0, 1));
+  counted.set(key, samples);
   const next = (scale: Scale) => planStatus(budget, selected, expectedPods(budget, scale), input);
   const { minAvailable, maxUnavailable } = budget.spec;
   if (maxUnavailable !== undefined || typeof minAvailable === "string") {
