@@ -43,8 +43,8 @@ import {
   isControlPlane,
   spread,
   wantsSpread,
+  ZoneCpu,
   type ZoneShares,
-  zoneShares,
 } from "./topology_hints.ts";
 import { type Wanted, WantedEndpoints } from "./wanted_endpoints.ts";
 import { BY_NODE, nodeIndex } from "../nodes/plan_node_lifecycle.ts";
@@ -66,11 +66,11 @@ const SPREAD = "yes";
 export function endpointSliceController(capacity = CAPACITY): Controller {
   const settleMillis = (key: string, view: View) =>
     settleMillisOf(OWN_SLICES.of(key, view).length * capacity);
-  // All Services share the result until a node changes.
-  let shares: ZoneShares | undefined;
+  // It costs nothing until a Service is spread over zones.
+  let cpu: ZoneCpu | undefined;
   const sharesOf = (view: View) => {
-    if (shares === undefined) shares = zoneShares(view.list<Node>(nodes));
-    return shares;
+    cpu ??= new ZoneCpu(view.list<Node>(nodes));
+    return cpu.shares;
   };
   return {
     name: "endpoint-slice-controller",
@@ -100,7 +100,8 @@ export function endpointSliceController(capacity = CAPACITY): Controller {
         resource: nodes,
         keysOf: () => [],
         ignoreUpdate: isSameShare,
-        onChange: () => shares = undefined,
+        onChange: ({ object: { metadata: { name = "" } } }, { view }) =>
+          cpu?.set(name, view.get<Node>(nodes, { name })),
       },
     ],
     plan: (key, input) => planEndpointSlices(key, input, capacity, sharesOf),

@@ -306,7 +306,7 @@ Deno.test("endpoints: objects that other clients created are not changed", () =>
   assert.deepEqual(planEndpoints(service({ selector: undefined }), [], foreign), []);
 });
 
-Deno.test("Services that are spread over zones read the nodes once after a node has changed", () => {
+Deno.test("Services that are spread over zones read a node again only after it has changed", () => {
   const controller = endpointSliceController();
   const annotations = { "service.kubernetes.io/topology-mode": "Auto" };
   const spread = { ...service(), metadata: { ...service().metadata, annotations } };
@@ -322,11 +322,11 @@ Deno.test("Services that are spread over zones read the nodes once after a node 
     ]],
   ]);
   const input = { view, nowMillis: 0 };
-  for (const expected of [1, 2]) {
+  for (const [expected, object] of [[1, node], [1, counted], [2, node]] as const) {
     for (let i = 0; i < 3; i++) controller.plan(KEY, input);
     assert.equal(reads, expected);
     for (const { onChange, resource } of controller.watches) {
-      if (resource === nodes) onChange?.({ type: "add", object: node }, input);
+      if (resource === nodes) onChange?.({ type: "add", object }, input);
     }
   }
 });

@@ -40,29 +40,58 @@ export function hintsNear(
   };
 }
 
-/**
- * Share of the cluster's CPU in each zone, counting ready nodes.
- * @returns null if a node does not report it, or all are in one zone
- */
-export function zoneShares(nodes: readonly Node[]): ZoneShares {
-  const cpuByZone = new Map<string, number>();
-  let total = 0;
-  for (const { metadata: { labels = {} }, status } of nodes) {
-    if (isControlPlane(labels)) continue;
-    if (!isConditionTrue(status?.conditions, "Ready")) continue;
-    const cpu = cpuOf(status?.allocatable?.cpu);
-    const zone = labels[ZONE];
-    if (!zone || cpu === 0) return null;
-    cpuByZone.set(zone, (cpuByZone.get(zone) ?? 0) + cpu);
-    total += cpu;
-  }
-  if (cpuByZone.size < 2) return null;
-  return new Map([...cpuByZone].map(([zone, cpu]) => [zone, cpu / total]));
+/** The CPU of a node that counts; its zone is "" if it lacks a zone or its CPU. */
+interface NodeCpu {
+  readonly zone: string;
+  readonly nanos: bigint;
 }
 
-function cpuOf(text: unknown): number {
-  const parsed = parseQuantity(String(text ?? "0"));
-  return parsed.kind === "ok" ? Number(parsed.quantity.nanos) : 0;
+/** Sums the CPU of the ready nodes of each zone, one node at a time. */
+export class ZoneCpu {
+  readonly #nodes = new Map<string, NodeCpu>();
+  /** By zone, without those that have no node. */
+  readonly #nanos = new Map<string, bigint>();
+
+  constructor(nodes: readonly Node[]) {
+    for (const node of nodes) this.set(node.metadata.name!, node);
+  }
+
+  /**
+   * The share of each zone, in the order of their names.
+   * @returns null if a node does not report its CPU or zone, or all are in one zone
+   */
+  get shares(): ZoneShares {
+    if (this.#nanos.has("") || this.#nanos.size < 2) return null;
+    const total = Number(this.#nanos.values().reduce((sum, nanos) => sum + nanos));
+    const zones = [...this.#nanos.keys()].sort();
+    return new Map(zones.map((zone) => [zone, Number(this.#nanos.get(zone)) / total]));
+  }
+
+  /** @param node undefined for a deleted one */
+  set(name: string, node: Node | undefined): void {
+    const old = this.#nodes.get(name);
+    if (old !== undefined) this.#add(old.zone, -old.nanos);
+    const cpu = node && cpuOf(node);
+    if (cpu === undefined) return void this.#nodes.delete(name);
+    this.#nodes.set(name, cpu);
+    this.#add(cpu.zone, cpu.nanos);
+  }
+
+  #add(zone: string, nanos: bigint): void {
+    const sum = (this.#nanos.get(zone) ?? 0n) + nanos;
+    if (sum === 0n) this.#nanos.delete(zone);
+    else this.#nanos.set(zone, sum);
+  }
+}
+
+const UNKNOWN_CPU: NodeCpu = { zone: "", nanos: 1n };
+
+function cpuOf({ metadata: { labels = {} }, status }: Node): NodeCpu | undefined {
+  if (isControlPlane(labels) || !isConditionTrue(status?.conditions, "Ready")) return undefined;
+  const zone = labels[ZONE];
+  const parsed = parseQuantity(String(status?.allocatable?.cpu ?? "0"));
+  if (!zone || parsed.kind !== "ok" || parsed.quantity.nanos <= 0n) return UNKNOWN_CPU;
+  return { zone, nanos: parsed.quantity.nanos };
 }
 
 /** Number of endpoints for a zone. */
@@ -156,7 +185,7 @@ function distribute(
     const [from, to] = [order[0], order[order.length - 1]];
     const [more, less] = [surplus(from), -surplus(to)];
     if ((more < 1 && less < 1) || more < 0.5 || less < 0.5) return zones;
-    const moved = [...zones].find(([, zone]) => zone === from)![0];
+    const moved = zones.entries().find(([, zone]) => zone === from)![0];
     zones.set(moved, to);
     counts.set(from, counts.get(from)! - 1);
     counts.set(to, (counts.get(to) ?? 0) + 1);

@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import type { Node } from "../../api/types.ts";
 import { type Endpoint, endpointId } from "./slices.ts";
-import { hintsNear, spread, zoneShares } from "./topology_hints.ts";
+import { hintsNear, spread, ZoneCpu } from "./topology_hints.ts";
 
 const endpoint = (number: number, zone?: string, ready = true): Endpoint => ({
   addresses: [`10.0.0.${number}`],
@@ -36,8 +36,11 @@ Deno.test("trafficDistribution: hints for the same zone or the same node", () =>
 });
 
 Deno.test("a zone's share of CPU counts ready nodes, and is unknown if a node lacks a zone or its CPU", () => {
+  let count = 0;
+  const zoneShares = (nodes: Node[]) => new ZoneCpu(nodes).shares;
   const node = (zone: string, cpu?: string, ready = "True", role?: string) => ({
     metadata: {
+      name: `n${count++}`,
       labels: {
         ...(zone && { "topology.kubernetes.io/zone": zone }),
         ...(role && { [`node-role.kubernetes.io/${role}`]: "" }),
