@@ -178,7 +178,7 @@ export function controllerRows(
     ephemeralClaimController,
     volumeExpansionController,
     attachDetachController(),
-    claimProtectionController,
+    claimProtectionController(),
     volumeProtectionController,
     attributesProtectionController,
     { ...podClaimController, onCreate: claimMetrics?.onCreate },

@@ -14,12 +14,18 @@ import {
 } from "../../api/resources.ts";
 import type { Resource } from "../../api/resource.ts";
 import type { Pod } from "../../api/types.ts";
+import { objectKey, ObjectStore, parseObjectKey } from "../../client/lister.ts";
 import type { Action, Call, Controller, PlanInput, View } from "../../runtime/controller.ts";
 import { statusWrite } from "../../runtime/status_write.ts";
 import { attributesClassesOf } from "../../api/kinds/storage/persistent_volume_claim.ts";
 import { claimKeysOf, claimNameOf } from "../../api/kinds/pod/claims.ts";
 import { BY_CLAIM, isMadeFor, isShutDown, podsOfClaim } from "./pod_claims.ts";
 import { allNamespaces } from "../../runtime/reach.ts";
+
+/** Index: the namespace of a claim that is being deleted. */
+const DELETED = "deleted";
+/** Claims that are deleted together share one list, and the pods of one claim share a plan. */
+const SETTLE_MILLIS = 100;
 
 interface Protection {
   readonly resource: Resource;
@@ -89,40 +95,76 @@ function planUnused(claim: KubeObject, { view, nowMillis }: PlanInput): Action[]
 }
 
 /** The row of run.ts for claims. */
-export const claimProtectionController: Controller = {
-  name: "pvc-protection-controller",
-  workers: 2,
-  watches: [
-    { resource: persistentVolumeClaims, keysOf: keyOf },
-    {
-      resource: pods,
-      keysOf: claimKeysOf,
-      keysIn: persistentVolumeClaims,
-      indexes: { [BY_CLAIM]: claimKeysOf },
-    },
-  ],
-  plan: planClaimProtection,
-  call: (namespace, client) => client.list(pods, { namespace: namespace as string }),
-};
+export function claimProtectionController(): Controller {
+  const confirmed = new WeakSet<KubeObject>();
+  return {
+    name: "pvc-protection-controller",
+    workers: 2,
+    watches: [
+      {
+        resource: persistentVolumeClaims,
+        keysOf: keyOf,
+        settleMillis: (key, view) => isDeleted(claimAt(key, view)) ? SETTLE_MILLIS : 0,
+        indexes: { [DELETED]: (claim) => isDeleted(claim) ? [claim.metadata.namespace!] : [] },
+      },
+      {
+        resource: pods,
+        keysOf: claimKeysOf,
+        keysIn: persistentVolumeClaims,
+        settleMillis: SETTLE_MILLIS,
+        indexes: { [BY_CLAIM]: claimKeysOf },
+      },
+    ],
+    plan: (key, input) => planClaimProtection(key, input, confirmed),
+    call: (namespace, client) => client.list(pods, { namespace: namespace as string }),
+  };
+}
+
+function claimAt(key: string, view: View): KubeObject | undefined {
+  return view.get(persistentVolumeClaims, parseObjectKey(key));
+}
+
+function isDeleted(object: KubeObject | undefined): boolean {
+  return object?.metadata.deletionTimestamp !== undefined;
+}
 
 /**
  * A claim's finalizer is removed only after the API server has no user either: informers of pods
- * can be late.
+ * can be late. One list of pods answers that for all claims that were deleted and unused before it.
+ * @param confirmed the versions of such claims, each until its next plan
  */
-function planClaimProtection(key: string, input: PlanInput): Action[] {
+function planClaimProtection(
+  key: string,
+  input: PlanInput,
+  confirmed: WeakSet<KubeObject>,
+): Action[] {
+  const { view } = input;
   const actions = planProtection(key, input, CLAIMS);
-  const [namespace, name] = key.split("/");
-  const claim = input.view.get(persistentVolumeClaims, { namespace, name });
+  const claim = claimAt(key, view);
   if (claim === undefined) return [];
-  const isGoing = claim.metadata.deletionTimestamp !== undefined;
-  if (actions.length === 0) return isGoing ? [] : planUnused(claim, input);
-  if (!isGoing) return actions;
-  const isFree: Call<string, KubeList<Pod>> = {
+  const isConfirmed = confirmed.delete(claim);
+  if (actions.length === 0) return isDeleted(claim) ? [] : planUnused(claim, input);
+  if (!isDeleted(claim) || isConfirmed) return actions;
+  const namespace = claim.metadata.namespace!;
+  const others = view.byIndex(persistentVolumeClaims, { index: DELETED, value: namespace })
+    .filter((other) => other !== claim && !CLAIMS.isUsed(other, view));
+  const confirm: Call<string, KubeList<Pod>> = {
     kind: "call",
     request: namespace,
-    next: ({ items }) => items.some((pod) => usesClaim(pod, claim)) ? [] : actions,
+    next({ items }) {
+      const isFree = isUnusedAmong(items);
+      for (const other of others.filter(isFree)) confirmed.add(other);
+      return isFree(claim) ? actions : [];
+    },
   };
-  return [isFree as Call];
+  return [confirm as Call];
+}
+
+/** @returns a function that is true for a claim that none of the pods uses */
+function isUnusedAmong(all: readonly Pod[]): (claim: KubeObject) => boolean {
+  const store = new ObjectStore<Pod>({ [BY_CLAIM]: claimKeysOf });
+  for (const pod of all) if (claimKeysOf(pod).length > 0) store.put(pod);
+  return (claim) => !store.byIndex(BY_CLAIM, objectKey(claim)).some((pod) => usesClaim(pod, claim));
 }
 
 /** The row of run.ts for volumes. */
@@ -163,9 +205,10 @@ function planProtection(key: string, input: PlanInput, protection: Protection): 
   const object = input.view.get(resource, { namespace, name });
   if (object === undefined) return [];
   const finalizers = object.metadata.finalizers ?? [];
-  const isGoing = object.metadata.deletionTimestamp !== undefined;
   const isHeld = finalizers.includes(finalizer);
-  if (!isGoing) return isHeld ? [] : [write(resource, object, [...finalizers, finalizer])];
+  if (!isDeleted(object)) {
+    return isHeld ? [] : [write(resource, object, [...finalizers, finalizer])];
+  }
   if (!isHeld || isUsed(object, input.view)) return [];
   return [write(resource, object, finalizers.filter((other) => other !== finalizer))];
 }

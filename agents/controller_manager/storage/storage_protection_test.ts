@@ -54,7 +54,7 @@ Deno.test("a claim is protected while a scheduled pod uses it", () => {
   ];
   for (const [claim, users, expected] of cases) {
     const entries = [[persistentVolumeClaims, [claim]], [pods, users]] as const;
-    assert.deepEqual(written(claimProtectionController, "n/c", entries), expected);
+    assert.deepEqual(written(claimProtectionController(), "n/c", entries), expected);
   }
 });
 
@@ -79,7 +79,7 @@ Deno.test("the claim of an ephemeral volume is protected by its pod until that h
   ];
   for (const [claim, owner, expected] of cases) {
     const entries = [[persistentVolumeClaims, [claim]], [pods, [owner]]] as const;
-    assert.deepEqual(written(claimProtectionController, "n/p-v", entries), expected);
+    assert.deepEqual(written(claimProtectionController(), "n/p-v", entries), expected);
   }
 });
 
@@ -87,9 +87,9 @@ Deno.test("a claim is protected by a pod that only the API server knows", () => 
   const claim = pvc({ ...GOING, finalizers: ["kubernetes.io/pvc-protection"] });
   late = [user("node", CLAIMED)];
   const entries = [[persistentVolumeClaims, [claim]]] as const;
-  assert.equal(written(claimProtectionController, "n/c", entries), null);
+  assert.equal(written(claimProtectionController(), "n/c", entries), null);
   late = [];
-  assert.deepEqual(written(claimProtectionController, "n/c", entries), []);
+  assert.deepEqual(written(claimProtectionController(), "n/c", entries), []);
 });
 
 Deno.test("a volume is protected while it is bound", () => {
@@ -136,11 +136,33 @@ Deno.test("a bound claim has the condition Unused while no pod that can still ru
   ];
   for (const [object, users, expected] of cases) {
     const entries = [[persistentVolumeClaims, [object]], [pods, users]] as const;
-    const view = memoryView(claimProtectionController, entries);
-    const [action] = claimProtectionController.plan("n/c", { view, nowMillis: 0 });
+    const view = memoryView(claimProtectionController(), entries);
+    const [action] = claimProtectionController().plan("n/c", { view, nowMillis: 0 });
     const conditions: KubeObject[] | undefined = action?.kind === "update"
       ? action.object.status.conditions
       : undefined;
     assert.equal(conditions?.map((one) => `${one.status} ${one.reason}`).join(", "), expected);
   }
+});
+
+Deno.test("a list of pods frees other claims only if they were deleted and unused before it", () => {
+  const controller = claimProtectionController();
+  const finalizers = ["kubernetes.io/pvc-protection"];
+  const claims = ["first", "free", "late", "used"].map((name) =>
+    pvc({ ...GOING, finalizers, name })
+  );
+  const userOf = (claimName: string) => user("node", { persistentVolumeClaim: { claimName } });
+  const before = memoryView(controller, [
+    [persistentVolumeClaims, claims],
+    [pods, [userOf("used")]],
+  ]);
+  const [call] = controller.plan("n/first", { view: before, nowMillis: 0 });
+  assert.ok(call.kind === "call");
+  call.next({ items: [userOf("late")] });
+  const all = [...claims, pvc({ ...GOING, finalizers, name: "new" })];
+  const view = memoryView(controller, [[persistentVolumeClaims, all]]);
+  const next = (name: string) => controller.plan(`n/${name}`, { view, nowMillis: 0 })[0].kind;
+  assert.deepEqual(["late", "used", "new"].map(next), ["call", "call", "call"]);
+  // A write that has failed needs a new list.
+  assert.deepEqual(["free", "free"].map(next), ["update", "call"]);
 });
