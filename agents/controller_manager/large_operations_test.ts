@@ -98,14 +98,21 @@ class Operation {
 
   async readsOf(step: () => Promise<unknown>): Promise<number> {
     const { rows } = PodCensus.prototype;
-    const count = () => this.#reads++;
+    const count = (reads: number) => this.#reads += reads;
     PodCensus.prototype.rows = function (group) {
-      return new Proxy(rows.call(this, group), {
-        get(all, field) {
-          count();
-          return Reflect.get(all, field);
+      const all = rows.call(this, group);
+      return {
+        length: all.length,
+        at(position) {
+          count(1);
+          return all.at(position);
         },
-      });
+        slice(start, end) {
+          const some = all.slice(start, end);
+          count(some.length);
+          return some;
+        },
+      };
     };
     this.#reads = 0;
     await step().finally(() => PodCensus.prototype.rows = rows);

@@ -231,7 +231,7 @@ Deno.test("pods in the same groups share their list of groups", () => {
   const all = ["a", "b"].map((name) => ({ metadata: { name }, spec: { containers: [] } }));
   const input = { view: new ObjectWorld([]).view, nowMillis: 0 };
   const rules = { owner: { metadata: {} }, basis: [], classify: () => ({ groups: ["x", "y"] }) };
-  const [first, second] = PodCensus.take(input, rules, () => all).rows("x");
+  const [first, second] = PodCensus.take(input, rules, () => all).rows("x").slice();
   assert.equal(first.groups, second.groups);
 });
 
@@ -258,7 +258,7 @@ Deno.test("the ties, indexes and values of a census equal those of its rows", ()
     for (const { pod, rank, value, kind } of changes) {
       const next = { groups: ["all", kind > 1 && "x"], rank, value: `${pod} ${value}` };
       census.enter(`${pod}`, kind === 0 ? undefined : next);
-      const ranks = census.rows("x").map(({ rank }) => Number(rank));
+      const ranks = census.rows("x").slice().map(({ rank }) => Number(rank));
       assert.equal(census.hasTies("x"), new Set(ranks).size < ranks.length);
       assert.deepEqual(indexesIn(census, "x"), indexSetOf(ranks));
       assert.equal(census.podWith(next.value), kind === 0 ? undefined : all[pod]);

@@ -105,8 +105,8 @@ function extraPods(state: JobState, surplus: number, input: ScaleInput): readonl
   const { job, census, active } = state;
   const { queues, view, nowMillis } = input;
   const rows = census.rows(GROUPS.active);
-  if (rows[BURST - 1]?.rank === NO_INDEX) return census.pods(GROUPS.active, 0, BURST);
-  if (isIndexed(job) && (rows[0]?.rank === NO_INDEX || census.hasTies(GROUPS.active))) {
+  if (rows.at(BURST - 1)?.rank === NO_INDEX) return census.pods(GROUPS.active, 0, BURST);
+  if (isIndexed(job) && (rows.at(0)?.rank === NO_INDEX || census.hasTies(GROUPS.active))) {
     return withWrongIndexes(state, surplus, nowMillis).slice(0, BURST);
   }
   const count = Math.min(surplus, BURST);

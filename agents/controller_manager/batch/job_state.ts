@@ -115,11 +115,14 @@ export function classifyPod(pod: Pod, job: Job): Classification<string> {
 /** The indexes of a group of an Indexed job's pods. It can include `NO_INDEX`. */
 export function indexesIn(census: PodCensus<string>, group: string): IndexSet {
   const rows = census.rows(group);
-  if (census.hasTies(group)) return indexSetOf(rows.map(({ rank }) => Number(rank)));
+  if (census.hasTies(group)) return indexSetOf(rows.slice().map(({ rank }) => Number(rank)));
   const ranges: IndexRange[] = [];
   for (let start = 0; start < rows.length;) {
-    const first = Number(rows[start].rank);
-    const length = firstPassed(rows.length - start, (at) => rows[start + at].rank !== first + at);
+    const first = Number(rows.at(start)!.rank);
+    const length = firstPassed(
+      rows.length - start,
+      (at) => rows.at(start + at)!.rank !== first + at,
+    );
     ranges.push([first, first + length - 1]);
     start += length;
   }

@@ -82,6 +82,6 @@ export function classifyMember(
 /** @returns the lowest ordinal from `from` on that has no wanted pod */
 export function nextMissing(census: PodCensus, from: number): number {
   const rows = census.rows(GROUPS.wanted);
-  const start = firstPassed(rows.length, (at) => Number(rows[at].rank) >= from);
-  return from + firstPassed(rows.length - start, (at) => rows[start + at].rank !== from + at);
+  const start = firstPassed(rows.length, (at) => Number(rows.at(at)!.rank) >= from);
+  return from + firstPassed(rows.length - start, (at) => rows.at(start + at)!.rank !== from + at);
 }
