@@ -1,4 +1,4 @@
-/** The full run of the bench `scale`: it fills a cluster, uses it, restarts it and empties it. */
+/** The full run of the bench `scale`: it fills a cluster, restarts it, uses it and empties it. */
 import { setTimeout as sleep } from "node:timers/promises";
 import { events, namespaces, pods } from "../../agents/api/resources.ts";
 import { peakResidentBytes } from "../../agents/machine/process_usage.ts";
@@ -29,10 +29,10 @@ export async function runFull(run: FullRun, report: Report): Promise<void> {
   report("running pods", await countRunning(cluster), "pods");
   report("peak resident memory", peakResidentBytes(cluster.process.pid) / 1e6, "MB");
   report("longest pause of the main thread", pauseMillis, "ms");
-  await timeOperations(cluster, run.operations, report);
   await restart(cluster, creationSeconds, report);
   report("nodes that became NotReady", await countEvents(cluster, "NodeNotReady"), "nodes");
   report("evicted pods", await countEvents(cluster, "TaintManagerEviction"), "pods");
+  await timeOperations(cluster, run.operations, report);
   await deleteNamespaces(cluster, report);
   printWarnings(cluster);
 }

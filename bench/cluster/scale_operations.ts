@@ -3,7 +3,9 @@ import { join } from "node:path";
 import { deployments, endpointSlices, pods, services } from "../../agents/api/resources.ts";
 import { startCommand } from "../../agents/machine/start_command.ts";
 import { temporaryDirectory } from "../../agents/package/files.ts";
+import { shows, visit, withBrowser } from "../../tests/system/browser.ts";
 import { balsaBy, Kubectl } from "../../tests/system/cluster.ts";
+import { linkOf } from "../../tests/system/web_ui_helpers.ts";
 import { until } from "../../tests/until.ts";
 import { repeat } from "./rollout.ts";
 import type { Report } from "./scale.ts";
@@ -26,6 +28,7 @@ const OPERATIONS = {
   "get-selected": (on) => kubectl(on, "get pods -A -l app=app-0"),
   "describe-pod": (on) => kubectl(on, `describe pod -n ns-0 ${on.pod}`),
   "describe-node": (on) => kubectl(on, `describe node ${on.node}`),
+  "web-ui": openLists,
   "explain": (on) => balsa(on, "explain", "pod", on.pod, "-n", "ns-0"),
   "fork": forkAndDiscard,
   "advise": (on) => balsa(on, "advise", "start", "-n", "ns-0", on.pod),
@@ -82,6 +85,18 @@ async function balsa({ cluster, directory }: Subject, ...args: string[]): Promis
   };
   const { code, stderr, stdout } = await balsaBy({ command, env }, [], args);
   if (code !== 0) throw new Error(`balsa ${args[0]} exited with ${code}:\n${stderr}${stdout}`);
+}
+
+/** Starts Chromium, signs in, and waits for the first rows of the lists of pods and of nodes. */
+function openLists({ cluster }: Subject): Promise<void> {
+  return withBrowser(async (page) => {
+    await page.goto(linkOf(cluster.process));
+    await shows(page, "Problems");
+    await visit(page, "#/list/pods");
+    await shows(page, /app-0-\w+/);
+    await visit(page, "#/list/nodes");
+    await shows(page, /hollow-\d+\s+Ready/);
+  });
 }
 
 async function forkAndDiscard(on: Subject): Promise<void> {
