@@ -4,8 +4,10 @@ import {
   type FlagTable,
   type FlagValues,
   formatFlags,
+  givenFlags,
   type ParsedFlags,
   parseFlags,
+  type ParseOptions,
   wrapLine,
 } from "../../store/base/flags/flag_table.ts";
 import { CONFIG_FLAGS, type Configuration, readConfiguration } from "./configuration.ts";
@@ -29,10 +31,14 @@ interface Definition<Sections extends FlagSections> {
   readonly configuration?: (args: readonly string[]) => Promise<Configuration>;
   /** @returns problems of flags in combination */
   readonly check?: (flags: FlagValues<Sections>) => readonly string[] | Promise<readonly string[]>;
-  /** Errors: rejects with StartupError if the user can solve the problem. */
+  /**
+   * @param given the texts of the flags that the user has set, by their names
+   * Errors: rejects with StartupError if the user can solve the problem.
+   */
   readonly run: (
     flags: FlagValues<Sections>,
     operands: readonly string[],
+    given: ReadonlyMap<string, readonly string[]>,
   ) => Promise<ExitCode>;
 }
 
@@ -66,15 +72,22 @@ export function defineCommand<const Sections extends FlagSections>(
   const usesCluster = Object.values<FlagTable>(sections).some((table) => "data-dir d" in table);
   const { configuration = usesCluster ? installedFlags : () => NOTHING_CONFIGURED } = definition;
   const isConfigurable = Object.values<FlagTable>(sections).includes(CONFIG_FLAGS);
-  const read = async (args: readonly string[]): Promise<ParsedFlags<Sections>> => {
-    const { problems, values } = isConfigurable
+  const configure = async (args: readonly string[]): Promise<Configuration> =>
+    isConfigurable
       ? await readConfiguration(sections, args, Deno.env.toObject())
       : await configuration(args);
-    const environment = (name: string) => values.get(name)?.texts;
-    const parsed = parseFlags(sections, args, { operands, environment });
+  const optionsOf = ({ values }: Configuration): ParseOptions => ({
+    operands,
+    environment: (name) => values.get(name)?.texts,
+  });
+  const read = async (
+    args: readonly string[],
+    configured: Configuration,
+  ): Promise<ParsedFlags<Sections>> => {
+    const parsed = parseFlags(sections, args, optionsOf(configured));
     if (parsed.kind === "help") return parsed;
     const others = parsed.kind === "problems" ? parsed.problems : await check(parsed.values);
-    const all = [...problems, ...others];
+    const all = [...configured.problems, ...others];
     return all.length === 0 ? parsed : { kind: "problems", problems: all };
   };
   const command: Command = {
@@ -83,7 +96,8 @@ export function defineCommand<const Sections extends FlagSections>(
     sections,
     isConfigurable,
     async run(name, args) {
-      const parsed = await read(args);
+      const configured = await configure(args);
+      const parsed = await read(args, configured);
       switch (parsed.kind) {
         case "help":
           console.log(formatHelp(name, command));
@@ -91,12 +105,14 @@ export function defineCommand<const Sections extends FlagSections>(
         case "problems":
           for (const problem of parsed.problems) console.error(`balsa ${name}: ${problem}`);
           return 1;
-        case "values":
-          return await run(parsed.values, parsed.operands);
+        case "values": {
+          const given = givenFlags(sections, args, optionsOf(configured));
+          return await run(parsed.values, parsed.operands, given);
+        }
       }
     },
     async examine(args) {
-      const parsed = await read(args);
+      const parsed = await read(args, await configure(args));
       return parsed.kind === "problems" ? parsed.problems : [];
     },
   };

@@ -39,11 +39,12 @@ export const command = defineCommand({
     ...securityProblems(flags),
     ...await runtimeConfigProblems(flags),
   ],
-  async run(flags) {
+  async run(flags, _operands, givenFlags) {
     await checkUpgradeStep("server", flags.dataDir);
     const { bringUpServer } = await import("../start/server/server.ts");
     const config = {
       ...flags,
+      givenFlags,
       kubeconfig: flags.kubeconfig ?? join(flags.dataDir, "kubeconfig"),
       clientPort: flags.etcdPort,
       operations: [

@@ -63,7 +63,7 @@ export const command = defineCommand({
     ...securityProblems(flags),
     ...await runtimeConfigProblems(flags),
   ],
-  async run(flags) {
+  async run(flags, _operands, givenFlags) {
     if (flags.cri.kind === "socket") requireLinux("--cri");
     if (flags.localPrograms.length > 0) requireLinux("--local-program");
     const { bringUp } = await import("../start/up.ts");
@@ -72,6 +72,7 @@ export const command = defineCommand({
     const config = {
       ...sectionOf(CLUSTER_FLAGS, flags),
       ...sectionOf(API_FLAGS, flags),
+      givenFlags,
       bind: flags.bind ?? "127.0.0.1",
       tokenAuthFile: flags.tokenAuthFile,
       localPrograms: flags.localPrograms,

@@ -62,6 +62,8 @@ export interface ServingConfig {
 
 export interface ServingDeps {
   readonly datastore: Datastore;
+  /** Replaces those of the flags, after the cluster's own were read from the store. */
+  readonly settings?: ApiServerSettings;
   readonly kubelets?: ApiServerPorts["kubelets"];
   readonly components?: ApiServerPorts["components"];
   readonly metrics?: ApiServerPorts["metrics"];
@@ -124,7 +126,8 @@ export async function prepareApiServer(
   const host = isUnspecified(config.bind) ? advertiseAddress : config.bind;
   return (deps) => {
     const metrics = () => [...deps.metrics?.() ?? [], ...counters.lines()];
-    return start({ config, server, host, log }, { ...deps, metrics });
+    const settled = { ...server, ...deps.settings };
+    return start({ config, server: settled, host, log }, { ...deps, metrics });
   };
 }
 

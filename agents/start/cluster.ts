@@ -11,6 +11,7 @@ import { prepareApiServer, type ServingConfig } from "./api_server.ts";
 import { checkClock } from "./check_clock.ts";
 import type { DatastoreConfig } from "./datastore/datastore.ts";
 import type { DatastoreTlsFlags } from "./datastore/datastore_tls.ts";
+import type { GivenFlags } from "./datastore/plan_settings.ts";
 import { makeDataDirectory } from "./files/data_directory.ts";
 import { readKubeconfigFile } from "./files/kubeconfig_file.ts";
 import {
@@ -32,6 +33,8 @@ export interface ClusterConfig
   readonly dataDir: string;
   /** File for the admin kubeconfig. */
   readonly kubeconfig: string;
+  /** The cluster's data has some settings, which replace the defaults of absent flags. */
+  readonly givenFlags: GivenFlags;
   readonly cloud: CloudFlags;
   /** True if the state of objects is exported as metrics. */
   readonly stateMetrics: boolean;

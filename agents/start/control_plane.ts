@@ -19,7 +19,7 @@ import {
 import { type Datastore, openDatastore } from "./datastore/datastore.ts";
 import { noteDatastore } from "./datastore/datastore_access.ts";
 import { refuseOtherDatastore } from "./datastore/store_presence.ts";
-import { readStoredCluster, refuseOtherRange } from "./datastore/stored_cluster.ts";
+import { readStoredCluster } from "./datastore/stored_cluster.ts";
 import type { KubeconfigOptions } from "./files/kubeconfig_file.ts";
 import { KubeletDirectory } from "./node/kubelet_directory.ts";
 import type { NodesContext } from "./node/nodes.ts";
@@ -50,7 +50,7 @@ export interface Leadership {
   describe(detail: string | null): string;
 }
 
-/** Errors: rejects with StartupError, also if the flags contradict the stored cluster. */
+/** Errors: rejects with StartupError, also if a datastore has another cluster. */
 export async function startStore(
   { config, log, logs, parts, progress }: Starting,
 ): Promise<Datastore> {
@@ -61,9 +61,9 @@ export async function startStore(
     return { value, detail: value.detail };
   });
   parts.push({ name: "store", stop: () => datastore.close(), failed: datastore.failed });
-  const stored = await readStoredCluster(datastore.store);
-  if (config.datastoreEndpoint.length > 0) await refuseOtherDatastore(config.dataDir, stored);
-  refuseOtherRange(stored, config.settings.serviceCidr);
+  if (config.datastoreEndpoint.length > 0) {
+    await refuseOtherDatastore(config.dataDir, await readStoredCluster(datastore.store));
+  }
   parts.push({ name: "mark", stop: await markRunning(join(config.dataDir, "running")) });
   return datastore;
 }
@@ -84,6 +84,7 @@ export async function startApiServer(
   const { value: server } = await progress.step("API server", () =>
     openApiServer({
       ...{ datastore, kubelets, forks, operations: config.operations, log: serverLog },
+      settings: config.settings,
       components: () => Array.from(health, ([name, problem]) => ({ name, problem })),
       metrics: () => metrics.flatMap((lines) => lines()),
     }));

@@ -11,6 +11,7 @@ import {
 import { writeAccess } from "./admin_access.ts";
 import { browserLines } from "./browser_lines.ts";
 import { type ClusterConfig, prepare, runCluster, type Starting } from "./cluster.ts";
+import { recordSettings, takeSettings } from "./cluster_settings.ts";
 import {
   type Leadership,
   removeEarlierEndpoints,
@@ -54,17 +55,20 @@ export async function bringUp(
   }
   const nodeName = await keptNodeName(config.nodes);
   const name = nodeName ?? Deno.hostname().toLowerCase();
-  return await runCluster(prepared, print, async (starting) => {
-    const datastore = await startStore(starting);
+  return await runCluster(prepared, print, async (opening) => {
+    const datastore = await startStore(opening);
+    const starting = await takeSettings(opening, datastore, false);
     // The API server passes requests to the forks, which then connect to it.
     const forks: ForkProcess = new ForkProcess(() => plane.access());
     const plane = await startApiServer(starting, datastore, (request) => forks.handle(request));
     starting.parts.push({ name: "forks", stop: () => forks.stop() });
+    await recordSettings(starting, plane);
     await startComponents(starting, plane, UNLESS_HELD);
     const commands = await writeAccess(starting, plane);
     const { first, hasContainers } = await startOwnNodes(starting, plane, {
       ...config.nodes,
       nodeName,
+      cloudProvider: starting.config.cloud.cloudProvider,
     });
     // As in `server/server.ts`, but with programs, and with a node for the control plane's pods.
     await removeEarlierEndpoints(plane);

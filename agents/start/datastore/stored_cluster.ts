@@ -1,9 +1,10 @@
 /** Compares the flags of a start with the cluster in its store, before anything is written. */
 import type { RemoteStoreConfig } from "../../../store/client.ts";
 import type { Store } from "../../../store/mod.ts";
+import { contains, parseAddress, parseBlock } from "../../api/ip.ts";
 import type { KubeObject } from "../../api/meta.ts";
 import type { Resource } from "../../api/resource.ts";
-import { namespaces, serviceCidrs } from "../../api/resources.ts";
+import { namespaces, serviceCidrs, services } from "../../api/resources.ts";
 import { decodeStoredValue } from "../../api/stored_value.ts";
 import { encodeKey, encodePrefixEnd, storagePrefix } from "../../apiserver/mod.ts";
 import { StartupError } from "../../machine/startup_error.ts";
@@ -13,6 +14,10 @@ import { openRemoteDatastore } from "./remote_datastore.ts";
 export interface StoredCluster {
   /** Of the namespace `kube-system`, which can't be deleted. */
   readonly uid: string | undefined;
+  /** The annotations of that namespace, which have the cluster's settings. */
+  readonly annotations: Readonly<Record<string, string>>;
+  /** The cluster IP of the Service `kubernetes`. */
+  readonly apiAddress?: string;
   /** The ranges of each ServiceCIDR, by its name. */
   readonly serviceRanges: ReadonlyMap<string, string>;
 }
@@ -33,8 +38,11 @@ export async function readStoredCluster(store: Store): Promise<StoredCluster | n
   const [system] = await read(namespaces, "kube-system");
   if (system === undefined) return null;
   const ranges = (await read(serviceCidrs)).filter((one) => one !== null);
+  const [api] = await read(services, "default/kubernetes");
   return {
     uid: system?.metadata.uid,
+    annotations: system?.metadata.annotations ?? {},
+    apiAddress: api?.spec?.clusterIP,
     serviceRanges: new Map(ranges.map(({ metadata, spec }) => [metadata.name!, `${spec.cidrs}`])),
   };
 }
@@ -47,16 +55,31 @@ export async function readRemoteCluster(config: RemoteStoreConfig): Promise<Stor
 
 /**
  * A cluster can add IPv6 to its range, server by server, or move to that of another ServiceCIDR.
+ * @param given the value of the flag
+ * @returns the Service range of a server; undefined = the default
  * Errors: throws StartupError for any other range.
  */
-export function refuseOtherRange(cluster: StoredCluster | null, configured: string): void {
+export function serviceRangeOf(
+  cluster: StoredCluster | null,
+  given: string | undefined,
+): string | undefined {
+  const ranges = [...cluster?.serviceRanges.values() ?? []];
   const stored = cluster?.serviceRanges.get("kubernetes");
-  if (stored === undefined) return;
-  if (configured.startsWith(`${stored},`) || stored.startsWith(`${configured},`)) return;
-  if (cluster!.serviceRanges.values().some((range) => range === configured)) return;
+  if (given === undefined) {
+    // After a move, the Service `kubernetes` is in the range that the servers use.
+    const isUsed = (range: string | undefined) => hasAddress(range ?? "", cluster?.apiAddress);
+    return [stored, ...ranges].find(isUsed) ?? stored;
+  }
+  if (stored === undefined || ranges.includes(given)) return given;
+  if (given.startsWith(`${stored},`) || stored.startsWith(`${given},`)) return given;
   throw new StartupError(
-    `the Services of this cluster have the range ${stored}, not ${configured}`,
-    `set --service-cluster-ip-range ${stored}; to use another range, first create a ServiceCIDR ` +
-      "with it",
+    `the Services of this cluster have the range ${stored}, not ${given}`,
+    "remove --service-cluster-ip-range; to use another range, first create a ServiceCIDR with it",
   );
+}
+
+function hasAddress(range: string, text = ""): boolean {
+  const block = parseBlock(range.split(",")[0]);
+  const address = parseAddress(text);
+  return block !== null && address !== null && contains(block, address);
 }

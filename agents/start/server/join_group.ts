@@ -16,7 +16,8 @@ import { openEtcdPki } from "../../pki/ca.ts";
 import { createHttpsClient } from "../../client/https.ts";
 import { StartupError } from "../../machine/startup_error.ts";
 import { recordStore } from "../datastore/store_presence.ts";
-import { readRemoteCluster, refuseOtherRange } from "../datastore/stored_cluster.ts";
+import { type GivenFlags, planSettings } from "../datastore/plan_settings.ts";
+import { readRemoteCluster } from "../datastore/stored_cluster.ts";
 import { tokenAccess } from "./authority.ts";
 import { type GroupConfig, peerUrlOf, refuseLoopback } from "./group_store.ts";
 import { readJoinToken } from "./join_token.ts";
@@ -32,7 +33,7 @@ export type OwnMember = Pick<GroupConfig, "host" | "name" | "peerPort">;
 
 export interface JoinRequest extends Joining, OwnMember {
   readonly dataDir: string;
-  readonly serviceCidr: string;
+  readonly givenFlags: GivenFlags;
 }
 
 /**
@@ -82,8 +83,8 @@ export async function joinGroup(request: JoinRequest): Promise<readonly ClusterM
   const members = listOf(await askGroup(remote, { kind: "list" }, ports));
   const peerUrls = [peerUrlOf(request)];
   refuseLoopback(peerUrls[0], members);
-  // A server that stops after it was added would count for the quorum.
-  refuseOtherRange(await readRemoteCluster(remote), request.serviceCidr);
+  // This rejects contradicting flags. A server that stops after it was added would count for the quorum.
+  planSettings(await readRemoteCluster(remote), request.givenFlags);
   const former = members.find((one) => one.peerUrls.join() === peerUrls.join());
   const namesake = members.find((one) => one.name === request.name && one !== former);
   if (namesake !== undefined) {

@@ -7,6 +7,7 @@ import { systemClock } from "../../machine/clock.ts";
 import { stderrLog } from "../../machine/log.ts";
 import { StartupError } from "../../machine/startup_error.ts";
 import { type ClusterConfig, prepare, runCluster } from "../cluster.ts";
+import { recordSettings, takeSettings } from "../cluster_settings.ts";
 import { readKubeconfig } from "../processes/component.ts";
 import { type DatastoreTlsFlags, readDatastoreTls } from "../datastore/datastore_tls.ts";
 import { checkAddress } from "../listen_address.ts";
@@ -100,16 +101,20 @@ async function startServer(
   const { dataDir } = given;
   await makeDataDirectory(dataDir);
   const name = await keptNodeName(given) ?? Deno.hostname().toLowerCase();
+  const archivesDirectory = join(dataDir, ARCHIVES_DIRECTORY);
+  // A member that can't start would keep other servers from joining, so all checks precede the join.
+  const checked = await prepare({ ...given, group: null, archivesDirectory });
   const store = given.datastoreEndpoint.length > 0
     ? await joinExternal(given)
     : await joinBuiltIn(given, name);
-  const archivesDirectory = join(dataDir, ARCHIVES_DIRECTORY);
-  const prepared = await prepare({ ...given, ...store, archivesDirectory });
+  const prepared = { ...checked, config: { ...checked.config, ...store } };
   // Unlike `up`, it has no forks, whose UI listens on 127.0.0.1, and prints no code for the
   // browser, because its output is usually a log.
-  return await runCluster(prepared, print, async (starting) => {
-    const datastore = await startStore(starting);
+  return await runCluster(prepared, print, async (opening) => {
+    const datastore = await startStore(opening);
+    const starting = await takeSettings(opening, datastore, true);
     const plane = await startApiServer(starting, datastore);
+    await recordSettings(starting, plane);
     await startComponents(starting, plane, whileLeading(name, datastore));
     const commands = await writeAccess(starting, plane);
     await starting.progress.step("nodes", () => Promise.resolve({ value: null, detail: "none" }));
@@ -150,6 +155,10 @@ async function joinBuiltIn(config: ServerConfig, name: string): Promise<StoreSet
   const address = bind === "localhost" ? "127.0.0.1" : bind;
   checkAddress({ address, port: peerPort }, { address: "--bind-address", port: "--peer-port" });
   checkAddress({ address, port: clientPort }, { address: "--bind-address", port: "--etcd-port" });
+  const ports = [config.port, peerPort, clientPort].filter((port) => port !== 0);
+  if (new Set(ports).size < ports.length) {
+    throw new StartupError("--port, --peer-port and --etcd-port must be three different ports");
+  }
   const host = config.advertiseAddress ?? serverAddress(address).address;
   const member = { name, bind: address, host, peerPort, clientPort };
   return { group: { ...member, joins: await joinOnce(config, member) } };
@@ -160,11 +169,11 @@ async function joinOnce(
   config: ServerConfig,
   own: OwnMember,
 ): Promise<readonly ClusterMember[] | null> {
-  const { dataDir, settings: { serviceCidr } } = config;
+  const { dataDir, givenFlags } = config;
   const canJoin = config.server !== null || config.token !== null || config.tokenFile !== null;
   if (await refuseLostStore(dataDir, { canJoin, isServer: true }) === "join") {
     const joining = await readJoining(config);
-    const members = await joinGroup({ ...joining, ...own, dataDir, serviceCidr });
+    const members = await joinGroup({ ...joining, ...own, dataDir, givenFlags });
     await noteJoining(dataDir, joining);
     return members;
   }

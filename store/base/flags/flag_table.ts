@@ -131,6 +131,22 @@ export function parseFlags<const Sections extends FlagSections>(
   return { kind: "values", values: values as FlagValues<Sections>, operands };
 }
 
+/** @returns the texts of the flags that are set, by their first names */
+export function givenFlags(
+  sections: FlagSections,
+  args: readonly string[],
+  { operands = [], environment = () => undefined }: ParseOptions = {},
+): ReadonlyMap<string, readonly string[]> {
+  const flags = Object.values(sections).flatMap(flagsOf);
+  const { given } = readWords(flags, args, operands.length > 0);
+  const found = new Map<string, readonly string[]>();
+  for (const flag of flags) {
+    const texts = given.get(flag) ?? environment(flag.names[0]);
+    if (texts !== undefined) found.set(flag.names[0], [texts].flat());
+  }
+  return found;
+}
+
 function valueOf({ type, fallback, meaning }: Flag, texts?: readonly string[]): Parsed<unknown> {
   if (texts !== undefined) return type.parse(texts);
   if (fallback !== "") return type.parse([fallback]);
