@@ -3,7 +3,7 @@ import { limitProblems } from "../flags/limit_flags.ts";
 import { checkUpgradeStep, upgradeOrders } from "../operations/background.ts";
 import { defineCommand } from "./command.ts";
 import { CONFIG_FLAGS } from "./configuration.ts";
-import { servingProblems } from "../flags/kubelet_flags.ts";
+import { addressProblems, servingProblems } from "../flags/kubelet_flags.ts";
 import { nodeSettingsOf } from "../flags/node_settings.ts";
 import { AGENT_SECTIONS } from "../flags/server_flags.ts";
 import { shutdownProblems } from "../flags/shutdown_flags.ts";
@@ -17,7 +17,12 @@ export const command = defineCommand({
   sections: { ...AGENT_SECTIONS, "Configuration": CONFIG_FLAGS },
   check: (
     flags,
-  ) => [...servingProblems(flags), ...shutdownProblems(flags), ...limitProblems(flags)],
+  ) => [
+    ...addressProblems(flags),
+    ...servingProblems(flags),
+    ...shutdownProblems(flags),
+    ...limitProblems(flags),
+  ],
   async run(flags) {
     await checkUpgradeStep("agent", flags.dataDir);
     const { bringUpAgent } = await import("../start/server/agent.ts");

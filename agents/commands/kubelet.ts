@@ -2,7 +2,12 @@
 import { limitProblems } from "../flags/limit_flags.ts";
 import { guardConsole } from "../machine/log.ts";
 import { defineCommand } from "./command.ts";
-import { KUBELET_FILE_FLAGS, KUBELET_FLAGS, servingProblems } from "../flags/kubelet_flags.ts";
+import {
+  addressProblems,
+  KUBELET_FILE_FLAGS,
+  KUBELET_FLAGS,
+  servingProblems,
+} from "../flags/kubelet_flags.ts";
 import { shutdownProblems } from "../flags/shutdown_flags.ts";
 import { readKubeletConfiguration } from "./kubelet_configuration.ts";
 import { keepRunning } from "./keep_running.ts";
@@ -16,6 +21,7 @@ export const command = defineCommand({
     return readKubeletConfiguration(args, (line) => console.error(`balsa kubelet: ${line}`));
   },
   check: (flags) => [
+    ...addressProblems(flags),
     ...servingProblems(flags),
     ...shutdownProblems(flags),
     ...limitProblems(flags),

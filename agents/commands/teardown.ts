@@ -5,8 +5,8 @@ import { defineCommand } from "./command.ts";
 export const command = defineCommand({
   description:
     "Stops and removes the services of balsa setup or balsa install, with the node's containers,\n" +
-    "mounts, cgroups, network and rules. It prints what it keeps; with that data, balsa setup resumes\n" +
-    "the cluster.",
+    "mounts, cgroups, network and rules. One of several servers first leaves its cluster. It prints\n" +
+    "what it keeps; with the data of the last server, balsa setup resumes the cluster.",
   sections: { "Flags": TEARDOWN_FLAGS },
   async run({ deleteData }) {
     const { tearDown } = await import("../operations/install/setup/tear_down.ts");

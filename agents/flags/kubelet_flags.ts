@@ -49,6 +49,7 @@ export const KUBELET_FLAGS = {
   "bootstrap-kubeconfig": [file, "", "kubeconfig with a bootstrap token, with which this node requests its certificate and writes --kubeconfig, if that is missing or has expired"],
   "node-name hostname-override": [optional(nodeName), "", "name of the node (default: this machine's host name)", "hostnameOverride"],
   "node-ip": [nodeAddresses, "", "IP address of the node, or one per IP family, the primary one first (default: its previous one, else that of the default route)"],
+  "node-external-ip": [nodeAddresses, "", "public IP address of the node, or one per IP family, which LoadBalancers, Ingresses and Gateways publish instead of --node-ip"],
   "node-labels node-label": [list(label), "", "labels with which this node registers, e.g. disk=ssd"],
   "register-with-taints node-taint": [list(taint), "", "taints with which this node registers, e.g. dedicated=web:NoSchedule"],
   ...NODE_CLOUD_FLAGS,
@@ -84,6 +85,14 @@ export const KUBELET_FLAGS = {
 } as const satisfies FlagTable;
 
 export type KubeletFlags = TableValues<typeof KUBELET_FLAGS>;
+
+/** Problems of the flags for the node's addresses in combination. */
+export function addressProblems(
+  { cloudProvider, nodeExternalIp }: Pick<KubeletFlags, "cloudProvider" | "nodeExternalIp">,
+): readonly string[] {
+  if (cloudProvider !== "external" || nodeExternalIp.length === 0) return [];
+  return ["--cloud-provider external sets the node's addresses: leave out --node-external-ip"];
+}
 
 /** Problems of the flags for the serving certificate in combination. */
 export function servingProblems(

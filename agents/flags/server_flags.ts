@@ -98,7 +98,7 @@ export const AGENT_SECTIONS = {
     "data-dir": [path, "/var/lib/balsa-agent", "data directory: this node's certificate"],
     "cri container-runtime-endpoint": [optional(socket), "", "socket of the container runtime (default: the usual socket of CRI-O or containerd)", "containerRuntimeEndpoint"],
     "root-dir": CLUSTER_FLAGS["root-dir"],
-    "node-name hostname-override": [optional(memberName), "", "name of the node (default: this machine's host name)"],
+    "node-name hostname-override": [optional(memberName), "", "name of the node (default: its earlier name, or the host name)"],
     ...nodeFlags,
     "cluster-dns": CLUSTER_FLAGS["cluster-dns"],
     "network-policy": CLUSTER_FLAGS["network-policy"],

@@ -13,6 +13,8 @@ export interface NodePlace {
   readonly name: string;
   /** "" = not known. */
   readonly zone: string;
+  /** By each external address, the node's own one to which a router can translate it. */
+  readonly translations?: Readonly<Record<string, string>>;
 }
 
 export interface ServiceEndpoint extends Target {

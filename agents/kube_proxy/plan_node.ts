@@ -3,7 +3,8 @@
  * Source: NodeIPs and NodePortAddresses of pkg/proxy/util (v1.36); ToBeDeletedTaint of healthcheck.
  */
 import { isExcludedNode } from "../api/address_lease.ts";
-import { mainAddressesOf } from "../api/kinds/core/node_addresses.ts";
+import { canonicalAddress } from "../api/ip.ts";
+import { externalAddressesOf, mainAddressesOf } from "../api/kinds/core/node_addresses.ts";
 import type { Node, ServiceCIDR } from "../api/types.ts";
 import type { NodeNetwork } from "./data_plane.ts";
 import type { NodePlace } from "./plan_endpoints.ts";
@@ -37,8 +38,9 @@ export function planNode(
   const { podCIDR = "", podCIDRs = [podCIDR], taints = [] } = node?.spec ?? {};
   const isLeaving = node?.metadata.deletionTimestamp !== undefined ||
     taints.some(({ key }) => key === LEAVING_TAINT);
+  const zone = node?.metadata.labels?.["topology.kubernetes.io/zone"] ?? "";
   return {
-    place: { name: nodeName, zone: node?.metadata.labels?.["topology.kubernetes.io/zone"] ?? "" },
+    place: { name: nodeName, zone, ...node !== undefined && translationsOf(node) },
     network: {
       nodePortBlocks: nodePortAddresses.length > 0 ? nodePortAddresses : mainBlocks(node),
       podBlocks: clusterCidr.length > 0 ? clusterCidr : podCIDRs.filter((range) => range !== ""),
@@ -47,6 +49,15 @@ export function planNode(
     isEligible: node !== undefined && !isLeaving,
     isExcluded: node !== undefined && isExcludedNode(node),
   };
+}
+
+function translationsOf(node: Node): Pick<NodePlace, "translations"> {
+  const own = mainAddressesOf(node);
+  const pairs = externalAddressesOf(node).flatMap((external) =>
+    own.filter((one) => one.includes(":") === external.includes(":"))
+      .map((one) => [canonicalAddress(external), one])
+  );
+  return pairs.length === 0 ? {} : { translations: Object.fromEntries(pairs) };
 }
 
 /** The first address of each family, as blocks of one. */

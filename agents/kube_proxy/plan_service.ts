@@ -2,7 +2,7 @@
  * PURE. Converts a Service and its EndpointSlices to this node's frontends.
  * Source: pkg/proxy/serviceport.go and pkg/proxy/nftables/proxier.go (v1.36).
  */
-import { firstOf, formatAddress, parseAddress, parseBlock } from "../api/ip.ts";
+import { canonicalAddress, firstOf, formatAddress, parseAddress, parseBlock } from "../api/ip.ts";
 import type { Service, ServicePort } from "../api/types.ts";
 import type { EndpointSlice } from "../api/types.ts";
 import type { Family, Frontend, ServiceRules, Target } from "./data_plane.ts";
@@ -65,7 +65,8 @@ export function planService(
   for (const [index, family] of FAMILIES.entries()) {
     const [clusterAddress] = clusterAddresses[index];
     if (clusterAddress === undefined) continue;
-    const [offersOf, outer] = [indexSlices(slices, family), outerAddresses(service, family)];
+    const offersOf = indexSlices(slices, family);
+    const outer = outerAddresses(service, family, node);
     for (const port of service.spec?.ports ?? []) {
       const endpoints = endpointsOf(offersOf(port), node);
       const choice = chooseEndpoints(endpoints, node);
@@ -116,8 +117,17 @@ function portName({ port, protocol = "TCP" }: Pick<ServicePort, "port" | "protoc
 }
 
 /** The external IPs and the addresses of load balancers, which all ports share. */
-function outerAddresses({ spec = {}, status }: Service, family: Family): readonly OuterAddress[] {
-  const ingress = spec.type === "LoadBalancer" ? status?.loadBalancer?.ingress ?? [] : [];
+function outerAddresses(
+  { spec = {}, status }: Service,
+  family: Family,
+  { translations }: NodePlace,
+): readonly OuterAddress[] {
+  const published = spec.type === "LoadBalancer" ? status?.loadBalancer?.ingress ?? [] : [];
+  // Behind NAT, the packets for this node's external address arrive with its internal one.
+  const ingress = translations === undefined ? published : published.flatMap((entry) => {
+    const ip = translations[canonicalAddress(entry.ip ?? "")];
+    return ip === undefined ? [entry] : [entry, { ...entry, ip }];
+  });
   const balancers = Map.groupBy(
     ingress.filter(({ ipMode }) => ipMode !== "Proxy"),
     ({ ip = "" }) => canonical([ip], family).at(0),

@@ -47,6 +47,8 @@ export interface RoutesOptions {
   readonly addresses: readonly string[];
   /** Further addresses that Gateways can name. */
   readonly nodeAddresses?: readonly string[];
+  /** A Gateway can name these internal addresses of serving nodes instead of published ones. */
+  readonly internalAddresses?: readonly string[];
   /** Those of `addresses` that are this machine's. Default: all. */
   readonly ownAddresses?: readonly string[];
   readonly clusterDomain?: string;
@@ -243,6 +245,7 @@ function followGateways(
     clock,
     clusterDomain,
     nodeAddresses,
+    internalAddresses,
     ownAddresses = addresses,
     portProblems,
     ports,
@@ -288,6 +291,7 @@ function followGateways(
       ports: ports(),
       addresses,
       nodeAddresses,
+      internalAddresses,
       machine: {
         published: ownAddresses,
         interfaces: Deno.networkInterfaces().map(({ cidr }) => cidr),

@@ -28,6 +28,8 @@ export interface IngressOptions extends ProxySettings {
   readonly publishedAddresses: readonly string[];
   /** Further addresses that Gateways can name: those of nodes that don't serve at present. */
   readonly nodeAddresses?: readonly string[];
+  /** A Gateway can name these internal addresses of serving nodes instead of published ones. */
+  readonly internalAddresses?: readonly string[];
   /** The published addresses of this machine. Default: all. */
   readonly ownAddresses?: readonly string[];
   /** True if this instance writes statuses and Events. */
@@ -67,6 +69,7 @@ export function runIngress(options: IngressOptions): RunningIngress {
     onFailure,
     addresses: options.publishedAddresses,
     nodeAddresses: options.nodeAddresses,
+    internalAddresses: options.internalAddresses,
     ownAddresses: options.ownAddresses,
     clusterDomain: options.clusterDomain,
     // The default port refers to the configured one.

@@ -47,6 +47,8 @@ export interface MachineFacts {
   readonly isInUserNamespace?: boolean;
   /** One, or one of each family: the main one first. */
   readonly addresses: readonly string[];
+  /** The addresses for clients outside of the cluster; absent = none. */
+  readonly externalAddresses?: readonly string[];
   /** Resources that are reserved for the system. */
   readonly reserved?: Reserved;
   /** Amounts that evictions keep free. Default: those of upstream. */
@@ -262,12 +264,16 @@ function diskMessage(closeThresholds: readonly string[]): string {
 function nodeAddresses(
   { status }: KubeObject,
   { cloud, name }: NodeIdentity,
-  { addresses }: MachineFacts,
+  { addresses, externalAddresses = [] }: MachineFacts,
 ): readonly NodeAddress[] {
   const hostname = { type: "Hostname", address: name };
   if (cloud !== undefined && status?.addresses?.length > 0) return status.addresses;
   if (cloud?.nodeIps.length === 0) return [hostname];
-  return [...addresses.map((address) => ({ type: "InternalIP", address })), hostname];
+  return [
+    ...addresses.map((address) => ({ type: "InternalIP", address })),
+    ...externalAddresses.map((address) => ({ type: "ExternalIP", address })),
+    hostname,
+  ];
 }
 
 /** Why a node is not ready; empty = it is. */

@@ -114,6 +114,7 @@ export function observeStatus(
           releases: releasesOf(servers, await systemLeases(), listed),
           pods: ownPods.list(),
           runningPods: ownPods.omitted,
+          volumes: volumes.list(),
           keptVolumes: keptVolumes(listed, volumes.list()),
           volumesDirectories: volumesDirectories(listed, volumes.list()),
           workloads: workloads.flatMap((digest) => digest.list()),

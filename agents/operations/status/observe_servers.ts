@@ -13,7 +13,7 @@ import { isStoreRunning } from "../../start/datastore/store_socket.ts";
 import { readKubeconfig } from "../../start/processes/component.ts";
 import { knownMembers } from "../administration.ts";
 import { readinessProblem } from "../upgrade/mailbox.ts";
-import { type ObservedServer, UNREADY_ADVICE } from "./plan_status.ts";
+import { CHECK_ADVICE, type ObservedServer, UNREADY_ADVICE } from "./plan_status.ts";
 
 const CONNECT_MILLIS = 2_000;
 const READY_MILLIS = 5_000;
@@ -49,7 +49,10 @@ export function blameStart(dataDir: string): (error: Error) => Promise<never> {
   return async (error) => {
     // A difference of the clocks has no advice, because its message contains the remedy.
     const advisesStart = error instanceof StartupError && error.advice !== "";
-    if (!advisesStart || !await isStoreRunning(dataDir)) throw error;
+    if (!advisesStart) throw error;
+    if (!await isStoreRunning(dataDir)) {
+      throw new StartupError(error.message, `${error.advice}; ${CHECK_ADVICE}`);
+    }
     throw new StartupError(`this machine's server runs, but: ${error.message}`, UNREADY_ADVICE);
   };
 }

@@ -246,12 +246,14 @@ Deno.test("simulated nodes need no cgroups, and get advice of their own", () => 
   const { metadata, status } = node("hollow-9", "Unknown");
   const nodeInfo = { containerRuntimeVersion: "hollow://1.0" };
   const hollow = { metadata, status: { ...status, nodeInfo } } as KubeObject;
-  const checks = [{ state: "warning", subject: "cgroups", detail: "version 1" }] as const;
+  const checks = [{ state: "problem", subject: "cgroups", detail: "not mounted" }] as const;
   const { problems } = planStatus({ ...GOOD, checks, nodes: [hollow] });
   assert.equal(problems.length, 1);
   assert.match(problems[0].advice, /start balsa up with the --hollow flags that created it/);
   const mixed = planStatus({ ...GOOD, checks, nodes: [hollow, node("one")] });
   assert.equal(mixed.problems[1].what, "this machine's cgroups");
+  const old = [{ state: "warning", subject: "cgroups", detail: "version 1" }] as const;
+  assert.deepEqual(planStatus({ ...GOOD, checks: old }).problems, []);
 });
 
 Deno.test("the nodes whose paths were not checked are counted, and are not a problem", () => {

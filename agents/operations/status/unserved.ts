@@ -1,6 +1,6 @@
 /** Objects that wait for a program which the cluster lacks, as those of a repository for k3s do. */
 import { type HelmChart, helmCharts, isUnmanaged } from "../../addons/helm/helm_chart.ts";
-import { CLASS_NAME, classNameOf, CONTROLLER } from "../../addons/ingress/plan/classes.ts";
+import { CLASS_NAME, classNameOf, CONTROLLER, isOurs } from "../../addons/ingress/plan/classes.ts";
 import type { Problem } from "../../api/diagnose.ts";
 import { LOCAL_PATH, RANCHER_LOCAL_PATH } from "../../api/kinds/storage/local_path.ts";
 import { storageClassOf } from "../../api/kinds/storage/persistent_volume.ts";
@@ -12,11 +12,12 @@ import {
   persistentVolumeClaims,
   services,
 } from "../../api/resources.ts";
-import type { Ingress, Service } from "../../api/types.ts";
+import type { Ingress, IngressClass, Service } from "../../api/types.ts";
 import type { Client } from "../../client/client.ts";
 import { objectKey } from "../../client/lister.ts";
 import { isUnserved } from "../../addons/cloud/plan_unserved_service.ts";
 import { PROVISIONER } from "../../controller_manager/storage/names.ts";
+import { observeMissingSecrets } from "./missing_secrets.ts";
 
 /** Reasons of a HelmChart's condition that last until a user acts. */
 const CHART_FAILURES: readonly string[] = ["HelmFailed", "HelmMissing", "InvalidSpec"];
@@ -28,9 +29,12 @@ export async function observeUnserved(
 ): Promise<readonly Problem[]> {
   const list = <T extends KubeObject>(resource: Resource): Promise<readonly T[]> =>
     client.list<T>(resource).then(({ items }) => items, () => []);
-  const classes = (await list(ingressClasses)).map(({ metadata }) => metadata.name);
+  const classes = await list<IngressClass>(ingressClasses);
+  const classNames = classes.map(({ metadata }) => metadata.name);
+  const allIngresses = await list<Ingress>(ingresses);
   return [
-    ...(await list<Ingress>(ingresses)).flatMap((one) => ingressProblems(one, classes)),
+    ...allIngresses.flatMap((one) => ingressProblems(one, classNames)),
+    ...await observeMissingSecrets(client, allIngresses.filter((one) => isOurs(one, classes))),
     ...(await list<Service>(services)).filter((one) => isUnserved(one, nowMillis))
       .map(balancerProblem),
     ...(await list(persistentVolumeClaims)).flatMap(claimProblems),

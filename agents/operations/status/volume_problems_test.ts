@@ -56,3 +56,27 @@ Deno.test("a pod that waits for a deleted one is a problem", () => {
   );
   assert.match(textOf({ pods: [podOf("")] }), /all is well/);
 });
+
+Deno.test("a claim is a problem while the node of its files is not ready, or does not exist", () => {
+  const claimRef = { namespace: "default", name: "photos" };
+  const status = { phase: "Bound" };
+  const own = volumeOn("a");
+  const matchExpressions = [{ key: "kubernetes.io/hostname", operator: "In", values: ["a"] }];
+  const nodeAffinity = { required: { nodeSelectorTerms: [{ matchExpressions }] } };
+  const bound = [
+    { ...own, spec: { ...own.spec, claimRef }, status },
+    { metadata: {}, spec: { local: { path: "/v" }, nodeAffinity, claimRef }, status },
+  ];
+  const ready = nodeOf("a", "/x");
+  const unready = { ...ready, status: { conditions: [{ type: "Ready", status: "Unknown" }] } };
+  for (const volume of bound) {
+    const volumes = [volume];
+    assert.match(textOf({ nodes: [ready], volumes }), /all is well/);
+    assert.match(textOf({ nodes: [unready], volumes }), /photos has .* node a, which is not ready/);
+    assert.match(textOf({ volumes }), /a, which does not exist\n.* with the name a, or move the/);
+    assert.match(
+      textOf({ volumes: [{ ...volume, status: { phase: "Released" } }] }),
+      /all is well/,
+    );
+  }
+});

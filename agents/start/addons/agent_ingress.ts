@@ -7,7 +7,11 @@ import { withdrawStatuses } from "../../addons/ingress/withdraw_statuses.ts";
 import { isConditionTrue } from "../../api/conditions.ts";
 import { INGRESS_PORTS_ANNOTATION } from "../../api/ingress_ports.ts";
 import { parseAddress } from "../../api/ip.ts";
-import { addressesOf } from "../../api/kinds/core/node_addresses.ts";
+import {
+  addressesOf,
+  externalAddressesOf,
+  publicAddressesOf,
+} from "../../api/kinds/core/node_addresses.ts";
 import { ingresses, nodes, secrets } from "../../api/resources.ts";
 import { ApiError } from "../../api/status.ts";
 import type { Node } from "../../api/types.ts";
@@ -104,7 +108,7 @@ export async function endEarlierIngress(context: NodeContext): Promise<void> {
   if (
     node !== null && [LABEL, INGRESS_PORTS_ANNOTATION, INGRESS_PROBLEM].some((key) => key in marks)
   ) {
-    await withdrawStatuses(client, addressesOf(node)).catch((error) =>
+    await withdrawStatuses(client, allAddressesOf(node)).catch((error) =>
       log("warn", "Ingresses and Gateways might keep this node's address", {
         reason: messageOf(error),
       })
@@ -138,6 +142,7 @@ function followServing({ client, clock, nodeName }: Context) {
   // The proxy reads these arrays for each plan, so they are changed in place.
   const addresses: string[] = [];
   const nodeAddresses: string[] = [];
+  const internalAddresses: string[] = [];
   const ownAddresses: string[] = [];
   let leader: string | undefined;
   let report = () => {};
@@ -148,14 +153,16 @@ function followServing({ client, clock, nodeName }: Context) {
     leader = serving.leader;
     addresses.splice(0, Infinity, ...serving.addresses);
     nodeAddresses.splice(0, Infinity, ...serving.nodeAddresses);
+    internalAddresses.splice(0, Infinity, ...serving.internalAddresses);
     const own = informer.lister.get({ name: nodeName });
-    ownAddresses.splice(0, Infinity, ...own === undefined ? [] : addressesOf(own));
+    ownAddresses.splice(0, Infinity, ...own === undefined ? [] : allAddressesOf(own));
     report();
   });
   informer.start();
   return {
     addresses,
     nodeAddresses,
+    internalAddresses,
     ownAddresses,
     isLeading: () => leader === nodeName,
     whenSynced: () => informer.whenSynced(),
@@ -170,7 +177,11 @@ function followServing({ client, clock, nodeName }: Context) {
 
 function changesServing({ object, old, type }: Change<Node>): boolean {
   return type === "delete" || old === undefined || isServing(object) !== isServing(old) ||
-    addressesOf(object).join() !== addressesOf(old).join();
+    allAddressesOf(object).join() !== allAddressesOf(old).join();
+}
+
+function allAddressesOf(node: Node): readonly string[] {
+  return [...addressesOf(node), ...externalAddressesOf(node)];
 }
 
 function isServing({ metadata, status }: Node): boolean {
@@ -182,6 +193,8 @@ interface Serving {
   readonly leader: string | undefined;
   /** Of the nodes that serve ingresses. */
   readonly addresses: readonly string[];
+  /** Their addresses that an external one replaces. */
+  readonly internalAddresses: readonly string[];
   /** Of all nodes. */
   readonly nodeAddresses: readonly string[];
 }
@@ -190,9 +203,14 @@ interface Serving {
 export function planServing(nodes: readonly Node[]): Serving {
   const serving = nodes.filter(isServing)
     .sort((a, b) => a.metadata.name! < b.metadata.name! ? -1 : 1);
+  const addresses = serving.flatMap(publicAddressesOf).filter((one) => parseAddress(one) !== null);
+  const published = new Set(addresses);
   return {
     leader: serving[0]?.metadata.name,
-    addresses: serving.flatMap(addressesOf).filter((one) => parseAddress(one) !== null),
-    nodeAddresses: nodes.flatMap(addressesOf),
+    addresses,
+    internalAddresses: serving.flatMap(addressesOf).filter((one) =>
+      parseAddress(one) !== null && !published.has(one)
+    ),
+    nodeAddresses: nodes.flatMap(allAddressesOf),
   };
 }

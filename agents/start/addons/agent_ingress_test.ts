@@ -3,6 +3,8 @@
  * these.
  */
 import assert from "node:assert/strict";
+import { publishedFor } from "../../addons/ingress/plan/gateway/gateway_addresses.ts";
+import type { Gateway } from "../../addons/ingress/plan/gateway/types.ts";
 import type { Node } from "../../api/types.ts";
 import { type ApiError, forbidden, serviceUnavailable } from "../../api/status.ts";
 import type { Client } from "../../client/client.ts";
@@ -23,13 +25,31 @@ Deno.test("ready nodes are sorted by name, and the first one writes the statuses
   assert.deepEqual(planServing([...nodes, stopped]), {
     leader: "b",
     addresses: ["fd00::2", "10.0.0.3"],
+    internalAddresses: [],
     nodeAddresses: ["10.0.0.3", "fd00::2", "10.0.0.1", "10.0.0.4"],
   });
   assert.deepEqual(planServing([{ metadata: { name: "new" } } as Node]), {
     leader: undefined,
     addresses: [],
+    internalAddresses: [],
     nodeAddresses: [],
   });
+});
+
+Deno.test("an external address is published instead of the internal one of its family", () => {
+  const { metadata, status } = node("a", "10.0.0.1");
+  const addresses = [
+    ...status!.addresses!,
+    { type: "InternalIP", address: "fd00::1" },
+    { type: "ExternalIP", address: "203.0.113.1" },
+  ];
+  const serving = planServing([{ metadata, status: { ...status, addresses } } as Node]);
+  assert.deepEqual(serving.addresses, ["203.0.113.1", "fd00::1"]);
+  assert.deepEqual(serving.internalAddresses, ["10.0.0.1"]);
+  const gateway = { spec: { addresses: [{ value: "10.0.0.1" }] } } as unknown as Gateway;
+  assert.deepEqual(publishedFor(gateway, serving.addresses, serving.internalAddresses), [
+    "10.0.0.1",
+  ]);
 });
 
 Deno.test("the command that lets a node serve is shown once, and not while the server is unavailable", async () => {

@@ -37,6 +37,8 @@ export interface IngressContext extends NodeContext {
     readonly addresses: readonly string[];
     /** Of all nodes, whether or not they serve. */
     readonly nodeAddresses?: readonly string[];
+    /** A Gateway can name these internal addresses of serving nodes instead of published ones. */
+    readonly internalAddresses?: readonly string[];
     /** Of this machine. Default: `addresses`. */
     readonly ownAddresses?: readonly string[];
     readonly isLeading: () => boolean;
@@ -111,6 +113,7 @@ async function openIngress(
     isServed: traffic?.wasRunning,
     publishedAddresses: published.addresses,
     nodeAddresses: published.nodeAddresses,
+    internalAddresses: published.internalAddresses,
     ownAddresses: published.ownAddresses,
     isLeading: published.isLeading,
   });

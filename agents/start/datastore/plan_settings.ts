@@ -5,6 +5,7 @@
  */
 import { isDeepStrictEqual } from "node:util";
 import { type Flag, flagsOf, type TableValues } from "../../../store/base/flags/flag_table.ts";
+import { settingAnnotation } from "../../api/cluster_settings.ts";
 import { rangeProblems } from "../../controller_manager/nodes/node_ranges.ts";
 import { SETTING_FLAGS } from "../../flags/api_server_flags.ts";
 import { CLOUD_FLAGS } from "../../flags/cloud_flags.ts";
@@ -51,16 +52,18 @@ export function planSettings(cluster: StoredCluster | null, given: GivenFlags): 
   const records: Record<string, string> = {};
   for (const flag of flagsOf(RECORDED_FLAGS)) {
     const [name] = flag.names;
-    const stored = cluster?.annotations[annotationOf(name)];
+    const stored = cluster?.annotations[settingAnnotation(name)];
     const chosen = choose(flag, stored, given.get(name)?.join(), serviceCidr);
     const text = chosen ?? flag.fallback;
     const problem = problemOf(flag, text, serviceCidr);
     if (problem !== null) {
-      const source = text === stored ? `${annotationOf(name)} of the namespace kube-system` : `--${name}`;
+      const source = text === stored
+        ? `${settingAnnotation(name)} of the namespace kube-system`
+        : `--${name}`;
       throw new StartupError(`${source} is invalid: ${problem}`, `set a valid --${name}`);
     }
     values[flag.member] = valueOf(flag, text);
-    if (chosen !== undefined && chosen !== stored) records[annotationOf(name)] = chosen;
+    if (chosen !== undefined && chosen !== stored) records[settingAnnotation(name)] = chosen;
   }
   return { values: values as unknown as ClusterSettings, records };
 }
@@ -77,10 +80,6 @@ export function differingFlags(one: ClusterSettings, other: ClusterSettings): re
     const member = flag.member as keyof ClusterSettings;
     return !isDeepStrictEqual(one[member], other[member]);
   }).map(({ names }) => `--${names[0]}`);
-}
-
-function annotationOf(name: string): string {
-  return `balsa.dev/${name}`;
 }
 
 /** @returns undefined = the default */
@@ -101,7 +100,9 @@ function choose(
   throw new StartupError(
     `this cluster has --${name} ${stored}, not ${given}`,
     "remove the flag. To change the setting, run this while a server runs, and then restart all " +
-      `servers: kubectl annotate --overwrite namespace kube-system ${annotationOf(name)}=${given}`,
+      `servers: kubectl annotate --overwrite namespace kube-system ${
+        settingAnnotation(name)
+      }=${given}`,
   );
 }
 

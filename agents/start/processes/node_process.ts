@@ -114,8 +114,9 @@ export async function startKubelet(
   { apiServer, clusterDomain, dnsServers, guard, settings }: NodeServices,
 ): Promise<string> {
   const { client } = context;
-  const facts = { ...machine, addresses: await chooseAddresses(config, name, context) };
-  const names = [name, ...facts.addresses];
+  const addresses = await chooseAddresses(config, name, context);
+  const facts = { ...machine, addresses, externalAddresses: config.nodeExternalIp };
+  const names = [...new Set([name, ...addresses, ...config.nodeExternalIp])];
   const metrics = new CertificateMetrics();
   const kept = { name, names, client, root, own, followsAuthority, metrics, ca: options.ca };
   const { listener, ...serving } = await openPort(config, kept, context);

@@ -27,7 +27,7 @@ import { makeDataDirectory } from "../files/data_directory.ts";
 import { stderrLog } from "../../machine/log.ts";
 import { serviceUnit } from "../../machine/service_manager.ts";
 import { type Standby, standBy } from "../addons/standby.ts";
-import { ensureMembership, keptJoinTime } from "./agent_membership.ts";
+import { ensureMembership, keptAgentName, keptJoinTime } from "./agent_membership.ts";
 
 const ADVICE: ServerAdvice = {
   unreachable: "start a server of the cluster; if it has another address now, change --server here",
@@ -62,9 +62,10 @@ export interface AgentConfig extends
 
 /** Errors: rejects with StartupError. */
 export async function bringUpAgent(
-  config: AgentConfig,
+  given: AgentConfig,
   print: (line: string) => void,
 ): Promise<RunningCluster> {
+  const config = { ...given, nodeName: await keptAgentName(given) };
   const { dataDir } = config;
   const runtime = await chooseSocket(config, print);
   await makeDataDirectory(dataDir);

@@ -77,14 +77,14 @@ async function joinWhereNeeded(
   const name = checkedNodeName(config.nodeName);
   const before = await readMembership(kubeconfig, dataDir);
   const joining = before === null ? await readJoining(config) : await laterJoining(config, print);
-  // If not, `--node-name` was forgotten, the machine was renamed, or the data directory was copied.
+  // If not, `--node-name` has changed, as for a copied data directory.
   const isMember = before !== null && (before.nodeName ?? name) === name;
   // The same flags keep the node's membership, although their token expires.
   if (joining === null || digestOf(joining) === before?.joinedWith) {
     if (isMember) return false;
     throw new StartupError(
       `the certificate in ${kubeconfig} is that of node ${before!.nodeName}, not of ${name}`,
-      `add --node-name ${before!.nodeName}, or join as ${name} with --server and a new --token`,
+      `remove --node-name, or join as ${name} with --server and a new --token`,
     );
   }
   try {
@@ -102,13 +102,30 @@ async function joinWhereNeeded(
   return true;
 }
 
+/**
+ * Volumes and pods refer to the name, so a node keeps that of its certificate, also an expired one.
+ * @returns null = the host name
+ */
+export async function keptAgentName(
+  { dataDir, nodeName }: Pick<MemberFlags, "dataDir" | "nodeName">,
+): Promise<string | null> {
+  if (nodeName !== null) return nodeName;
+  // The start reports a kubeconfig that can't be read.
+  const own = await readKubeconfig(join(dataDir, "kubeconfig")).catch(() => null);
+  return nodeNameIn(own?.certificate) ?? null;
+}
+
+function nodeNameIn(certificate: string | undefined): string | undefined {
+  const subject = certificate === undefined ? "" : new X509Certificate(certificate).subject;
+  return /^CN=system:node:(.+)$/m.exec(subject)?.[1];
+}
+
 /** @returns null without a valid credential; no name if that is not a node's certificate */
 async function readMembership(kubeconfig: string, dataDir: string) {
   if (!await hasCertificate(kubeconfig)) return null;
   const { certificate } = await readKubeconfig(kubeconfig);
-  const subject = certificate === undefined ? "" : new X509Certificate(certificate).subject;
   return {
-    nodeName: /^CN=system:node:(.+)$/m.exec(subject)?.[1],
+    nodeName: nodeNameIn(certificate),
     joinedWith: await Deno.readTextFile(join(dataDir, JOINED_FILE)).catch(() => null),
   };
 }

@@ -1,7 +1,8 @@
 /** Tests of commands and flags that contradict a cluster's data, and of the valid ones like them. */
 import assert from "node:assert/strict";
 import { join } from "node:path";
-import { nodes, serviceCidrs } from "../../../agents/api/resources.ts";
+import type { KubeObject } from "../../../agents/api/meta.ts";
+import { nodes, serviceCidrs, services } from "../../../agents/api/resources.ts";
 import { changeRandomBit } from "../../support/changed_bit.ts";
 import {
   balsa,
@@ -16,6 +17,7 @@ import { assertHolds, Writer } from "../../system/servers/writer.ts";
 import { startAlone, withDirectory } from "../../system/store/member_process.ts";
 import { systemTest } from "../../system/tools.ts";
 import { freePort } from "../../free_port.ts";
+import { untilPasses } from "../../until.ts";
 
 const RANGE = "--service-cluster-ip-range";
 
@@ -154,7 +156,19 @@ systemTest(
       const range = [RANGE, "10.88.0.0/16"];
       const one = await group.start("one", ...range);
       const flags = await joinFlags(group, one);
-      await assert.rejects(group.start("two", ...flags), /have the range 10.88.0.0\/16, not 10.96/);
+      await assert.rejects(
+        group.start("two", ...flags, RANGE, "10.96.0.0/16"),
+        /have the range 10.88.0.0\/16, not 10.96/,
+      );
+      await assert.rejects(
+        group.start("two", ...flags, "--cluster-cidr", "10.52.0.0/16"),
+        /this cluster has --cluster-cidr 10.42.0.0\/16, not 10.52/,
+      );
+      using taken = Deno.listen({ port: 0 });
+      await assert.rejects(
+        group.start("two", ...flags, "--port", `${taken.addr.port}`),
+        /already in use/,
+      );
       await assert.rejects(
         group.start("two", ...flags, ...range, "--node-name", "one"),
         /the cluster has a server one at https:.*--node-name/,
@@ -176,6 +190,52 @@ systemTest(
     }
   },
 );
+
+systemTest("a joined and a restored server have the ranges of their cluster", [], async () => {
+  const group = await ServerGroup.create();
+  try {
+    const ranges = [RANGE, "10.88.0.0/16", "--cluster-cidr", "10.52.0.0/16"];
+    const one = await group.start("one", ...ranges, "--service-node-port-range", "8000-8099");
+    const two = await group.start("two", ...await joinFlags(group, one));
+    await group.run(two, "member", "remove", "one");
+    await one.kill();
+    await assertRanges(two, "joined");
+    await group.run(two, "snapshot", "save");
+    await group.stop(two);
+    const [{ name }] = [...Deno.readDirSync(join(two.dataDir, "snapshots"))];
+    const { code, stderr } = await balsa(
+      ...["snapshot", "restore", join(two.dataDir, "snapshots", name)],
+      ...["--snapshot-passphrase-file", join(two.dataDir, "snapshot-passphrase")],
+      ...["--data-dir", group.dataDir("three")],
+    );
+    assert.equal(code, 0, stderr);
+    await assert.rejects(
+      group.start("three", "--cluster-cidr", "10.42.0.0/16"),
+      /this cluster has --cluster-cidr 10.52.0.0\/16/,
+    );
+    await assertRanges(await group.start("three"), "restored");
+  } finally {
+    await group.close();
+  }
+});
+
+/** Creates a Node and a Service with that name. */
+async function assertRanges(server: TestServer, name: string): Promise<void> {
+  const client = await clientOf(server);
+  try {
+    const { spec } = await client.create<KubeObject>(services, {
+      metadata: { namespace: "default", name },
+      spec: { type: "NodePort", ports: [{ port: 80 }] },
+    });
+    assert.match(`${spec.clusterIP} ${spec.ports[0].nodePort}`, /^10\.88\.\S+ 80\d\d$/);
+    await client.create(nodes, { metadata: { name } });
+    await untilPasses(async () =>
+      assert.match((await client.get(nodes, { name })).spec.podCIDR, /^10\.52\./)
+    );
+  } finally {
+    client.close();
+  }
+}
 
 systemTest(
   "a server starts only on the datastore that has its cluster",
@@ -225,7 +285,7 @@ systemTest("balsa up keeps its range, and simulates no nodes beside a real one",
     client.close();
     await first.stop();
   }
-  await assert.rejects(up(), /; set --service-cluster-ip-range 10.88.0.0\/16; /);
+  await assert.rejects(up(RANGE, "10.96.0.0/16"), /have the range 10.88.0.0\/16, not 10.96/);
   const second = await up(RANGE, "10.89.0.0/16");
   await second.stop();
   assert.match(second.printed(), / nodes +none are simulated, because the node machine is real/);

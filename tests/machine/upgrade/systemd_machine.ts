@@ -1,5 +1,5 @@
 /**
- * A machine with its own systemd, network, /etc, /opt and /run. The manager runs with `--user`, so
+ * A machine with its own systemd, network, host name, /etc, /opt and /run. The manager runs with `--user`, so
  * that it changes nothing on the host, but at the system manager's socket and with its directories.
  */
 import assert from "node:assert/strict";
@@ -33,7 +33,7 @@ mount -t tmpfs none /run
 # The agent's unit would set these for the host.
 for path in /proc/sys/kernel /proc/sys/vm; do mount --bind -o ro $path $path; done
 mkdir -p /run/systemd/system /etc/systemd/system/service.d
-ln -s system /etc/systemd/user
+ln -sfn system /etc/systemd/user
 for name in basic multi-user; do echo [Unit] > /etc/systemd/system/$name.target; done
 printf '[Service]\\nStandardOutput=append:%s/log\\n' "$home" > /etc/systemd/system/service.d/log.conf
 export XDG_RUNTIME_DIR=/run XDG_CONFIG_HOME=/etc
@@ -49,7 +49,7 @@ export class SystemdMachine {
     this.directory = join(machines.directory, name);
     this.#cgroups = HIERARCHIES.map((path) => `${path}/balsa-test-${Deno.pid}-${name}`);
     const [program, ...args] = [
-      ...[...machines.inside(name), "unshare", "--mount", "--propagation=private"],
+      ...[...machines.inside(name), "unshare", "--mount", "--uts", "--propagation=private"],
       ...["sh", "-c", BOOT, "boot", this.directory, requireTool("systemd"), mounts],
       ...this.#cgroups,
     ];
@@ -76,7 +76,7 @@ export class SystemdMachine {
 
   /** Words before a command that is to run in its namespaces. */
   get namespaces(): readonly string[] {
-    return ["nsenter", `--target=${this.#manager.pid}`, "--mount", "--net"];
+    return ["nsenter", `--target=${this.#manager.pid}`, "--mount", "--net", "--uts"];
   }
 
   /** The same, with its PATH. */

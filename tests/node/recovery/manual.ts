@@ -19,7 +19,7 @@ export function commandsOf(heading: string): readonly PrintedCommand[] {
   const lines = section?.match(/^ {4}.+/gm);
   assert(lines, `${heading} has no commands`);
   return lines.map((line) => {
-    const [text, machine = "A"] = line.trim().split(/ +# on /);
+    const [text, machine = "A"] = line.slice(4).split(/ +# on /);
     return { text, machine };
   });
 }

@@ -74,6 +74,16 @@ export class Machines {
     await must([requireTool("ip"), "-n", namespaceOf(name), "-batch", "-"], commands);
   }
 
+  /** Replaces a machine's network by one without addresses, rules and other links, as a boot does. */
+  async resetNetwork(name: string): Promise<void> {
+    const ip = requireTool("ip");
+    const own = namespaceOf(name);
+    await must([ip, "-n", namespaceOf(SWITCH), "link", "del", portOf(name)]);
+    await must([ip, "-batch", "-"], [`netns del ${own}`, `netns add ${own}`]);
+    await must([ip, "-n", namespaceOf(SWITCH), "-batch", "-"], cableOf(name));
+    await must([ip, "-n", own, "-batch", "-"], ["link set lo up", "link set eth0 up"]);
+  }
+
   async #connect(): Promise<void> {
     const ip = requireTool("ip");
     const all = [...this.#names, SWITCH].map((name) => `netns add ${namespaceOf(name)}`);
@@ -83,10 +93,7 @@ export class Machines {
       [
         "link add br0 type bridge",
         "link set br0 up",
-        ...this.#names.flatMap((name) => [
-          `link add ${portOf(name)} type veth peer name eth0 netns ${namespaceOf(name)}`,
-          `link set ${portOf(name)} master br0 up`,
-        ]),
+        ...this.#names.flatMap(cableOf),
       ],
     );
     for (const name of this.#names) {
@@ -100,6 +107,14 @@ export class Machines {
 
 function namespaceOf(name: string): string {
   return `balsa${Deno.pid}${name}`;
+}
+
+/** The commands of the switch that connect a machine. */
+function cableOf(name: string): readonly string[] {
+  return [
+    `link add ${portOf(name)} type veth peer name eth0 netns ${namespaceOf(name)}`,
+    `link set ${portOf(name)} master br0 up`,
+  ];
 }
 
 /** The switch's end of a cable. */

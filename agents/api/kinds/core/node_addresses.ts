@@ -1,4 +1,4 @@
-/** PURE. The address by which other machines of the cluster reach a node. */
+/** PURE. The addresses by which other machines reach a node. */
 import { formatAddress, parseAddress } from "../../ip.ts";
 import type { Node } from "../../types.ts";
 
@@ -6,6 +6,18 @@ import type { Node } from "../../types.ts";
 export function addressesOf({ status }: Node): readonly string[] {
   return (status?.addresses ?? []).filter(({ type }) => type === "InternalIP")
     .map(({ address = "" }) => address);
+}
+
+export function externalAddressesOf({ status }: Node): readonly string[] {
+  return (status?.addresses ?? []).filter(({ type }) => type === "ExternalIP")
+    .map(({ address = "" }) => address);
+}
+
+/** The addresses for clients: the external ones, and the internal ones of other families. */
+export function publicAddressesOf(node: Node): readonly string[] {
+  const external = externalAddressesOf(node);
+  const families = new Set(external.map((one) => one.includes(":")));
+  return [...external, ...addressesOf(node).filter((one) => !families.has(one.includes(":")))];
 }
 
 /**

@@ -4,6 +4,7 @@
  */
 import { sleep, systemClock } from "../../../machine/clock.ts";
 import { StartupError } from "../../../machine/startup_error.ts";
+import { checkNewRanges } from "../../../start/addons/paths/route_overlaps.ts";
 import { type CheckedNode, checkNode } from "../check_node.ts";
 import { planCheck } from "../plan_check.ts";
 import { type CheckResult, formatResult } from "../../../machine/check_result.ts";
@@ -19,6 +20,8 @@ export interface MachineNeeds extends CheckedNode {
   readonly ports: readonly number[];
   /** The server with which clocks are compared. */
   readonly server: string | null;
+  /** The ranges of the cluster that this setup creates; null = it exists. */
+  readonly newRanges: Parameters<typeof checkNewRanges>[0] | null;
   /** Of the container runtime; null = the usual one. */
   readonly socket: string | null;
   readonly installsPackages: boolean;
@@ -44,7 +47,8 @@ export async function prepareMachine(needs: MachineNeeds, print: (line: string) 
     await linkPlugins(links, print);
     node = await check();
   }
-  const results = [...machine, ...node];
+  const routes = needs.newRanges === null ? [] : await checkNewRanges(needs.newRanges, true);
+  const results = [...machine, ...node, ...routes];
   for (const result of results) {
     if (result.state === "warning" || isProblem(result)) print(formatResult(result));
   }

@@ -24,6 +24,7 @@ import { readRegistries } from "../../../kubelet/images/settings/registries.ts";
 import { checkRegistries } from "../../../kubelet/images/settings/runtime_registries.ts";
 import { chooseRoot, isKubeletRunning } from "../../../start/node/node_directories.ts";
 import { administer, type Administration } from "../../administration.ts";
+import { keptAgentName } from "../../../start/server/agent_membership.ts";
 import { grantAgents, grantIngress } from "../../../start/server/agent_rights.ts";
 import { hashCertificate } from "../../../start/server/authority.ts";
 import {
@@ -98,6 +99,7 @@ export async function setUp(
       ? [server.port, server.etcdPort, server.peerPort]
       : [],
     server: request.server,
+    newRanges: hasServer && joining === null && !member.server ? server : null,
     socket,
     imageDir: agent.imageDir ?? IMAGES,
     root,
@@ -120,6 +122,7 @@ export async function setUp(
   const flags = await readFlags();
   await checkPods(flags.agent, request.testImage ?? sandboxImage, setup);
   const { server: url } = await readKubeconfig(join(flags.agent.dataDir, "kubeconfig"));
+  print(`ready: the node ${await nodeNameOf(flags.agent)} has run a pod`);
   for (const line of nextSteps(flags, hasServer ? null : url)) print(line);
 }
 
@@ -164,7 +167,8 @@ async function runService(
   const flags = await readFlags();
   const { configured, dataDir } = flags[role];
   const hasLocalServer = roles.includes("server");
-  const formerName = hasLocalServer ? await formerHostName(flags.server) : undefined;
+  const isNewNode = await keptAgentName(flags.agent) === null;
+  const formerName = hasLocalServer && isNewNode ? await formerHostName(flags.server) : undefined;
   const facts = { role, configured, hasLocalServer, formerName };
   const settings = planSettings({ ...facts, server: joining?.server ?? null });
   for (const path of await install(role, "/", settings)) {
@@ -189,7 +193,7 @@ async function runService(
   );
 }
 
-/** The node keeps it too, with its volumes and its label as part of the control plane. */
+/** A new node gets it too, with its volumes and its label as part of the control plane. */
 async function formerHostName(server: ServiceFlags["server"]): Promise<string | undefined> {
   const kept = server.nodeName === null ? await keptNodeName(server) : null;
   return kept === null || kept === Deno.hostname().toLowerCase() ? undefined : kept;
@@ -198,7 +202,7 @@ async function formerHostName(server: ServiceFlags["server"]): Promise<string | 
 /** Joins the node to the server of its machine. */
 async function runLocalAgent(serverData: string, setup: Setup): Promise<void> {
   const caPem = await Deno.readTextFile(join(serverData, "pki/ca.crt"));
-  const description = describeToken(nodeNameOf((await setup.readFlags()).agent));
+  const description = describeToken(await nodeNameOf((await setup.readFlags()).agent));
   const request = { description, ttlSeconds: TOKEN_SECONDS, caPem, serverKeys: null };
   const joining = await retry(serverData, setup, async ({ client, server }) => {
     await grantAgents(client);
@@ -208,7 +212,8 @@ async function runLocalAgent(serverData: string, setup: Setup): Promise<void> {
   await runService("agent", joining, setup, async () => {
     const { agent } = await setup.readFlags();
     if (agent.ingress === "none") return;
-    await retry(serverData, setup, ({ client }) => grantIngress(client, nodeNameOf(agent)));
+    const name = await nodeNameOf(agent);
+    await retry(serverData, setup, ({ client }) => grantIngress(client, name));
   });
   await retry(serverData, setup, async ({ client }) => {
     // Those of failed attempts too.
@@ -243,7 +248,7 @@ async function checkPods(agent: ServiceFlags["agent"], image: string, setup: Set
   setup.print(`running a pod with the image ${image}`);
   await runTestPod({
     kubeconfig: join(agent.dataDir, "kubeconfig"),
-    nodeName: nodeNameOf(agent),
+    nodeName: await nodeNameOf(agent),
     directory: agent.podManifestPath ?? STATIC_PODS,
     image,
     timeoutSeconds: setup.timeout,
@@ -272,15 +277,14 @@ async function checkRuntime(
   }
 }
 
-function nodeNameOf({ nodeName }: ServiceFlags["agent"]): string {
-  return nodeName ?? Deno.hostname().toLowerCase();
+async function nodeNameOf(agent: ServiceFlags["agent"]): Promise<string> {
+  return await keptAgentName(agent) ?? Deno.hostname().toLowerCase();
 }
 
 /** @param joined the URL of the cluster; null = this machine has a server */
-function nextSteps({ agent, server }: ServiceFlags, joined: string | null): readonly string[] {
+function nextSteps({ server }: ServiceFlags, joined: string | null): readonly string[] {
   const kubeconfig = server.kubeconfig ?? join(server.dataDir, "kubeconfig");
   return [
-    `ready: the node ${nodeNameOf(agent)} has run a pod`,
     ...joined === null
       ? [
         `  kubectl     export KUBECONFIG=${kubeconfig} (kubectl is a separate program)`,

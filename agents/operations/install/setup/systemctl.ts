@@ -53,14 +53,19 @@ export async function startService(role: Role, timeoutSeconds: number): Promise<
     if (code === 0) return;
     if (performance.now() - started < QUICK_MILLIS) quickFailures++;
   }
-  const log = await runProgram([
-    ...["journalctl", `_SYSTEMD_UNIT=${unit}.service`, "--lines=5", "--output=cat"],
-  ]);
+  const log = await readLog(role, 5);
   const outcome = code === TIMED_OUT ? `is not ready after ${timeoutSeconds} s` : "can't start";
   throw new StartupError(
-    `${unit} ${outcome}. Its log (journalctl --unit ${unit}) ends with:\n${log.stdout}\n` +
+    `${unit} ${outcome}. Its log (journalctl --unit ${unit}) ends with:\n${log}\n` +
       "Run balsa setup again after correcting that, or balsa teardown",
   );
+}
+
+/** @returns the last lines of a service's output; empty if the journal can't be read */
+export async function readLog(role: Role, lines: number): Promise<string> {
+  const match = `_SYSTEMD_UNIT=balsa-${role}.service`;
+  const words = ["journalctl", match, `--lines=${lines}`, "--output=cat", "--quiet"];
+  return await runProgram(words).then(({ stdout }) => stdout, () => "");
 }
 
 /** Stops and disables a service. */

@@ -4,13 +4,14 @@ import { dirname, join } from "node:path";
 import { removeIfEmpty, removeTree } from "../../../kubelet/volumes/remove_tree.ts";
 import { StartupError } from "../../../machine/startup_error.ts";
 import { findRoots } from "../../../start/node/node_directories.ts";
-import { knownMembers } from "../../administration.ts";
+import { keptAgentName } from "../../../start/server/agent_membership.ts";
 import { cleanUp } from "../clean_up.ts";
 import { removeParentCgroups } from "../remove_cgroups.ts";
 import { CACHE, isInstalled, type Role, uninstall, unitPath } from "../install.ts";
 import { stopTransient } from "../../../start/transient_unit.ts";
 import { unlinkCommand } from "./command_link.ts";
 import { deleteData } from "./data_files.ts";
+import { leaveCluster } from "./leave_cluster.ts";
 import { IMAGES, STATIC_PODS, tokenPath } from "./plan_setup.ts";
 import { unlinkPlugins } from "./plugin_links.ts";
 import type { ReadServiceFlags, ServiceFlags } from "./service_flags.ts";
@@ -34,9 +35,11 @@ export async function tearDown(
 ): Promise<void> {
   requireSystemd();
   const flags = await readFlags();
-  const members = await knownMembers(flags.server.dataDir);
-  const isLast = members.length === 1;
+  const wasServer = existsSync(unitPath("server"));
   const wasNode = existsSync(unitPath("agent"));
+  const nodeName = await keptAgentName(flags.agent) ?? "NAME";
+  // A server that was started by hand keeps running.
+  const departure = wasServer ? await leaveCluster(flags.server, print) : null;
   for (const role of ROLES) await stopTransient(`balsa-upgrade-${role}`);
   for (const role of ROLES.filter((one) => existsSync(unitPath(one)))) {
     await stopService(role);
@@ -55,9 +58,14 @@ export async function tearDown(
   for (const role of ROLES) await keepOrDelete(role, flags, deletesData, print);
   await unlinkCommand(print);
   print("kept the distribution's packages, and the images of the container runtime");
-  if (members.length > 1) print("next, on another server: balsa member remove NAME");
-  if (wasNode && !isLast) {
-    print("next, if the cluster has other machines: kubectl delete node NAME");
+  if (departure === "left" && !deletesData) {
+    print(`move ${flags.server.dataDir} away before this machine joins a cluster as a server`);
+  }
+  if (departure === "unknown" && flags.server.datastoreEndpoint.length === 0) {
+    print("next, if the cluster has other servers: balsa status on one of them");
+  }
+  if (wasNode && departure !== "last") {
+    print(`next, if the cluster has other machines: kubectl delete node ${nodeName}`);
   }
 }
 

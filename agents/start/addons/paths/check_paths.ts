@@ -8,7 +8,15 @@ import { isReady, isSimulated } from "../../../api/diagnose.ts";
 import { contains, parseAddress, parseBlock } from "../../../api/ip.ts";
 import { addressesOf } from "../../../api/kinds/core/node_addresses.ts";
 import type { KubeObject } from "../../../api/meta.ts";
-import { endpointSlices, nodes, pods, services } from "../../../api/resources.ts";
+import { settingAnnotation } from "../../../api/cluster_settings.ts";
+import {
+  endpointSlices,
+  namespaces,
+  nodes,
+  pods,
+  serviceCidrs,
+  services,
+} from "../../../api/resources.ts";
 import type { EndpointSlice, Node } from "../../../api/types.ts";
 import type { Client } from "../../../client/client.ts";
 import { createHttpsClient } from "../../../client/https.ts";
@@ -24,6 +32,7 @@ import { ingressProblems } from "../plan_ingress.ts";
 import { checkHostPorts } from "./host_ports.ts";
 import { planFirewall } from "./plan_firewall.ts";
 import { evaluatePaths, type PathFacts, planPaths } from "./plan_paths.ts";
+import { checkRoutes, type ClusterRange, rangesFor } from "./route_overlaps.ts";
 import { connectAsPod } from "./temporary_pod.ts";
 import { DNS_TABLE } from "../dns_address.ts";
 
@@ -39,13 +48,24 @@ export async function checkPaths(record: NodeRecord | null): Promise<readonly Ch
   if (config === null) return unchecked("skipped", "this node does not use Balsa's pod network");
   // The plugin would create it.
   if (!Deno.networkInterfaces().some(({ name }) => name === BRIDGE)) {
-    return unchecked("skipped", "no pod has run in the pod network of this node since the boot");
+    const reason = "no pod has run in the pod network of this node since the boot";
+    return [...unchecked("skipped", reason), ...await checkOwnRange(config)];
   }
   try {
     return await tryPaths(record, config);
   } catch (error) {
-    return unchecked("warning", messageOf(error));
+    return [...unchecked("warning", messageOf(error)), ...await checkOwnRange(config)];
   }
+}
+
+/** An overlap can be the reason why no server responds. */
+function checkOwnRange(config: string): Promise<readonly CheckResult[]> {
+  return checkRoutes(rangesFor("cluster-cidr", [rangeIn(config)], true));
+}
+
+/** @param config the text of Balsa's CNI configuration */
+function rangeIn(config: string): string {
+  return /"subnet":\s*"([^"]+)"/.exec(config)?.[1] ?? "";
 }
 
 async function tryPaths(record: NodeRecord, config: string): Promise<readonly CheckResult[]> {
@@ -60,8 +80,7 @@ async function tryPaths(record: NodeRecord, config: string): Promise<readonly Ch
     userAgent: "balsa",
     protobuf: true,
   });
-  const range = JSON.parse(config).plugins[0].ipam.ranges[0][0].subnet;
-  const facts = await readPathFacts(client, range).finally(() => client.close());
+  const facts = await readPathFacts(client, rangeIn(config)).finally(() => client.close());
   const paths = planPaths(facts);
   const attempts = paths.flatMap(({ attempt }) => attempt ?? []);
   const errors = await connectAsPod({ config, pluginDirectories }, attempts);
@@ -72,6 +91,7 @@ async function tryPaths(record: NodeRecord, config: string): Promise<readonly Ch
   );
   return [
     ...evaluatePaths(paths, errors, firewalls),
+    ...await checkRoutes(facts.ranges),
     ...await checkHostPorts(facts.ownPods),
     ...planFirewall(firewalls),
     ...ingressProblems([facts.own]).map(({ advice, what }) =>
@@ -80,11 +100,13 @@ async function tryPaths(record: NodeRecord, config: string): Promise<readonly Ch
   ];
 }
 
+interface NodeFacts extends PathFacts {
+  readonly ownPods: readonly KubeObject[];
+  readonly ranges: readonly ClusterRange[];
+}
+
 /** @param range of this node's pods */
-async function readPathFacts(
-  client: Client,
-  range: string,
-): Promise<PathFacts & { readonly ownPods: readonly KubeObject[] }> {
+async function readPathFacts(client: Client, range: string): Promise<NodeFacts> {
   const { items } = await client.list<Node>(nodes);
   const own = items.find((node) => rangesOf(node).includes(range));
   if (own === undefined) throw new Error(`no node has the range ${range}; restart the agent`);
@@ -104,6 +126,7 @@ async function readPathFacts(
     own,
     ownPods,
     pods: targets,
+    ranges: await readRanges(client, items),
     service: { address: spec.clusterIP, port: spec.ports[0].port },
     servers: slices.items.flatMap(({ endpoints, ports }) =>
       (endpoints ?? []).map(({ addresses }) => ({ address: addresses[0], port: ports![0].port! }))
@@ -112,6 +135,18 @@ async function readPathFacts(
     hasServiceProxy: tables.has(`ip ${PROXY_TABLE}`),
     addresses: Deno.networkInterfaces().map(({ address }) => address),
   };
+}
+
+/** The account of a node might lack the permission for the ranges that no Node has. */
+async function readRanges(client: Client, all: readonly Node[]): Promise<readonly ClusterRange[]> {
+  const system = await client.get(namespaces, { name: "kube-system" }).catch(() => null);
+  const whole = system?.metadata.annotations?.[settingAnnotation("cluster-cidr")]?.split(",") ?? [];
+  const ofServices = await client.list(serviceCidrs).then(({ items }) => items, () => []);
+  return [
+    ...rangesFor("cluster-cidr", whole, false),
+    ...rangesFor("cluster-cidr", all.flatMap(rangesOf), true),
+    ...rangesFor("service-cluster-ip-range", ofServices.flatMap(({ spec }) => spec.cidrs), true),
+  ];
 }
 
 /** The running pods in the pod network of a node. */

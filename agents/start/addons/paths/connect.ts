@@ -5,8 +5,9 @@ import { messageOf } from "../../../machine/log.ts";
 const TIMEOUT_MILLIS = 5_000;
 
 export type Attempt =
-  /** `pod`: a refused connection also proves the path. */
-  | { readonly kind: "tcp" | "pod"; readonly address: string; readonly port: number }
+  | { readonly kind: "tcp"; readonly address: string; readonly port: number }
+  /** A connection to any of the addresses proves the path, also a refused one. */
+  | { readonly kind: "pod"; readonly addresses: readonly string[]; readonly port: number }
   /** `known`: an address that has a name in the cluster, whose domain is not known here. */
   | { readonly kind: "dns"; readonly address: string; readonly known: string };
 
@@ -19,11 +20,7 @@ export function connectAll(attempts: readonly Attempt[]): Promise<readonly (stri
     `no response in ${TIMEOUT_MILLIS / 1000} s`,
   );
   const outcome = (attempt: Attempt) =>
-    connect(attempt).then(() => null, (error) => {
-      const isRefused = error instanceof Deno.errors.ConnectionRefused;
-      if (isRefused && attempt.kind === "pod") return null;
-      return messageOf(error).replace(/ \(os error \d+\)/, "");
-    });
+    connect(attempt).then(() => null, (error) => messageOf(error).replace(/ \(os error \d+\)/, ""));
   return Promise.all(attempts.map((one) => Promise.race([outcome(one), late.promise])))
     .finally(() => clearTimeout(timer));
 }
@@ -32,7 +29,18 @@ async function connect(attempt: Attempt): Promise<void> {
   if (attempt.kind === "dns") {
     const nameServer = { ipAddr: attempt.address };
     await Deno.resolveDns(reverseName(attempt.known), "PTR", { nameServer });
+  } else if (attempt.kind === "pod") {
+    await Promise.any(attempt.addresses.map((address) => reach(address, attempt.port)))
+      .catch(({ errors }: AggregateError) => Promise.reject(errors[0]));
   } else (await Deno.connect({ hostname: attempt.address, port: attempt.port })).close();
+}
+
+async function reach(hostname: string, port: number): Promise<void> {
+  try {
+    (await Deno.connect({ hostname, port })).close();
+  } catch (error) {
+    if (!(error instanceof Deno.errors.ConnectionRefused)) throw error;
+  }
 }
 
 function reverseName(address: string): string {

@@ -1,6 +1,11 @@
 /** PURE. The network paths that a node's pods need, and the cause and remedy of each that fails. */
 import type { FirewallFacts } from "../../../addons/network/firewall/host.ts";
-import { ENDPOINT_ANNOTATION, usesTunnel } from "../../../addons/network/node_facts.ts";
+import {
+  bridgeAddressOf,
+  ENDPOINT_ANNOTATION,
+  rangesOf,
+  usesTunnel,
+} from "../../../addons/network/node_facts.ts";
 import { TUNNEL_PORT } from "../../../api/reserved_ports.ts";
 import { DNS_SERVER_ANNOTATION, POD_DNS_ADDRESS } from "../../../api/dns_server.ts";
 import { formatHostPort } from "../../../api/ip.ts";
@@ -119,10 +124,14 @@ function podPaths(facts: PathFacts): readonly Path[] {
     const { name } = node.metadata;
     if (address === null) return unchecked(subject, `no pod runs in the pod network of ${name}`);
     const isOwn = name === facts.own.metadata.name;
+    // A NetworkPolicy drops the packets of other nodes, but none selects a bridge. Without a tunnel,
+    // a firewall can close the bridge instead.
+    const bridges = isOwn ? [] : rangesOf(node).map(bridgeAddressOf)
+      .filter((one) => one.includes(":") === address.includes(":"));
     return {
       subject,
-      text: `the pod ${address} on ${name}`,
-      attempt: { kind: "pod", address, port: POD_PORT },
+      text: `the pod ${address}${isOwn ? "" : " or the bridge"} on ${name}`,
+      attempt: { kind: "pod", addresses: [address, ...bridges], port: POD_PORT },
       advice: (firewalls) =>
         chainAdvice(firewalls, "forward") ??
           (isOwn ? RULES : betweenNodes(facts.own, node, firewalls)),

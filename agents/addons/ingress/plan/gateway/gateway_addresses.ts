@@ -37,10 +37,15 @@ export function servedAddresses(
   return [...new Set(addresses.filter((one) => parseAddress(one) !== null))];
 }
 
-/** @returns the published addresses that a Gateway names; all if it names none */
-export function publishedFor(gateway: Gateway, published: readonly string[]): readonly string[] {
+/** @returns the published and internal addresses that a Gateway names; the former if it names none */
+export function publishedFor(
+  gateway: Gateway,
+  published: readonly string[],
+  internal: readonly string[] = [],
+): readonly string[] {
   const named = namedAddresses(gateway);
-  return published.filter((one) => named.length === 0 || named.includes(canonicalAddress(one)));
+  if (named.length === 0) return published;
+  return [...published, ...internal].filter((one) => named.includes(canonicalAddress(one)));
 }
 
 /** An entry without a value leaves the choice to the proxy, and does not widen the others. */

@@ -49,6 +49,8 @@ export interface GatewayInput
   readonly grants: readonly ReferenceGrant[];
   /** Of all nodes, also of those whose proxy is stopped. Default: none. */
   readonly nodeAddresses?: readonly string[];
+  /** A Gateway can name these internal addresses of serving nodes instead of published ones. */
+  readonly internalAddresses?: readonly string[];
   /** Default: no address is translated. */
   readonly machine?: MachineAddresses;
   readonly clusterDomain?: string;

@@ -32,6 +32,8 @@ export interface StatusContext {
   readonly controllerName: string;
   /** Addresses of the proxy. */
   readonly addresses: readonly string[];
+  /** A Gateway can name these instead. */
+  readonly internalAddresses?: readonly string[];
   /** The result of `hasFeatureList`. Default true. */
   readonly hasFeatureList?: boolean;
   /** Wall clock, milliseconds since 1970. */
@@ -81,7 +83,9 @@ export class Statuses {
     },
   ): void {
     const { spec, status } = gateway;
-    const unusable = unusableOfGateway(gateway, this.#context.addresses);
+    const { addresses, internalAddresses } = this.#context;
+    const published = publishedFor(gateway, addresses, internalAddresses);
+    const unusable = unusableOfGateway(gateway, published);
     const conditions = refusal === undefined
       ? [
         ...ownerConditions(listeners, ["Invalid", ""], unusable),
@@ -99,7 +103,7 @@ export class Statuses {
     // Definitions before 1.5 would drop the field, so that the status would always differ.
     const hasSets = spec.allowedListeners !== undefined || (status?.attachedListenerSets ?? 0) > 0;
     this.#add("gateways", gateway, {
-      addresses: publishedFor(gateway, this.#context.addresses).slice(0, MAX_ADDRESSES).map((
+      addresses: published.slice(0, MAX_ADDRESSES).map((
         value,
       ) => ({
         type: /^[\d.]+$|:/.test(value) ? "IPAddress" : "Hostname",

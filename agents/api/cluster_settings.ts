@@ -1,0 +1,6 @@
+/** PURE. The settings of a whole cluster are annotations of the namespace `kube-system`. */
+
+/** @param flag the name of a flag of `balsa server`, without dashes */
+export function settingAnnotation(flag: string): string {
+  return `balsa.dev/${flag}`;
+}
