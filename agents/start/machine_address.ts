@@ -1,10 +1,15 @@
 /** The address of a server or node across changes of its machine. */
-import { isLoopback, parseAddress } from "../api/ip.ts";
+import { contains, isLoopback, parseAddress, parseBlock } from "../api/ip.ts";
 import { addressesOf } from "../api/kinds/core/node_addresses.ts";
 import { nodes } from "../api/resources.ts";
 import type { Node } from "../api/types.ts";
 import type { Client } from "../client/client.ts";
-import { machineAddress, type NetworkInterface } from "../kubelet/node/node.ts";
+import {
+  defaultInterfaces,
+  isVirtual,
+  machineAddress,
+  type NetworkInterface,
+} from "../kubelet/node/node.ts";
 import { type Clock, sleep } from "../machine/clock.ts";
 import type { Log } from "../machine/log.ts";
 import { serviceUnit } from "../machine/service_manager.ts";
@@ -15,7 +20,7 @@ const WAIT_POLL_MILLIS = 500;
 
 /**
  * Other machines use the previous address, so a new interface or route does not
- * replace it.
+ * replace it. Its successor is one of the same subnet.
  */
 export function keptAddress(
   previous: string | undefined,
@@ -24,14 +29,39 @@ export function keptAddress(
   const isKept = interfaces.some(({ address, family }) =>
     address === previous && family === "IPv4" && !isLoopback(parseAddress(address)!)
   );
-  return isKept ? previous! : machineAddress(interfaces);
+  if (isKept) return previous!;
+  return interfaces.find((one) => isInSubnet(previous, one))?.address ?? machineAddress(interfaces);
 }
 
-/** Like `keptAddress`, but waits while the machine has only the loopback's, without a time limit. */
+function isInSubnet(previous: string | undefined, one: NetworkInterface): boolean {
+  const address = parseAddress(previous ?? "");
+  const subnet = parseBlock(one.cidr ?? "");
+  if (address?.family !== 4 || isLoopback(address) || isVirtual(one)) return false;
+  return subnet !== null && contains(subnet, address);
+}
+
+/**
+ * True if an address is only a substitute for the previous one, such as that of a VPN before DHCP has
+ * responded: it is in another subnet, and its interface has no default route.
+ */
+export function isSubstitute(
+  address: string,
+  previous: string | undefined,
+  interfaces: readonly NetworkInterface[] = Deno.networkInterfaces(),
+  routed: readonly string[] = defaultInterfaces(),
+): boolean {
+  const before = parseAddress(previous ?? "");
+  if (address === previous || before?.family !== 4 || isLoopback(before)) return false;
+  return !interfaces.some((one) =>
+    one.address === address && (routed.includes(one.name) || isInSubnet(previous, one))
+  );
+}
+
+/** Like `keptAddress`, but waits, without a time limit, while that is the loopback's or a substitute. */
 export async function waitForAddress(previous: string | undefined, clock: Clock): Promise<string> {
   for (;;) {
     const address = keptAddress(previous);
-    if (!isLoopback(parseAddress(address)!)) return address;
+    if (!isLoopback(parseAddress(address)!) && !isSubstitute(address, previous)) return address;
     await sleep(clock, WAIT_POLL_MILLIS);
   }
 }

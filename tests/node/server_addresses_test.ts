@@ -39,6 +39,15 @@ class Site {
     for (const other of SERVERS) await this.#configure(other, ["neighbour flush dev eth0"]);
   }
 
+  /** Adds an interface that the other machines can't reach. */
+  addVpn(n: number): Promise<void> {
+    return this.#configure(n, [
+      "link add vpn0 up type veth peer name vpn1",
+      "link set vpn1 up",
+      "address add 100.64.0.7/10 dev vpn0",
+    ]);
+  }
+
   start(n: number, ...flags: readonly string[]): Promise<BalsaProcess> {
     const args = ["server", "--node-name", `s${n}`, ...this.#dataFlags(n), ...flags];
     this.printed.set(n, "");
@@ -114,6 +123,7 @@ const STEPS: Record<string, (site: Site) => Promise<void>> = {
   async "servers wait for addresses that arrive late"(site) {
     await site.kill(...SERVERS);
     for (const n of SERVERS) await site.setAddress(n, null);
+    await site.addVpn(3);
     const started = Promise.all(SERVERS.map((n) => site.start(n)));
     const waits = (n: number) => site.printed.get(n)!.includes("waiting until this machine has");
     await Promise.race([started, until(() => SERVERS.every(waits))]);

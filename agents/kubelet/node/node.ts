@@ -110,7 +110,9 @@ export function isUserNamespace(uidMap: string): boolean {
 }
 
 /** Properties of a network interface that determine whether other machines can reach it. */
-export type NetworkInterface = Pick<Deno.NetworkInterfaceInfo, "name" | "family" | "address">;
+export type NetworkInterface =
+  & Pick<Deno.NetworkInterfaceInfo, "name" | "family" | "address">
+  & Partial<Pick<Deno.NetworkInterfaceInfo, "cidr">>;
 
 /**
  * An IPv4 address of the interface with the default route, else the first one that other machines
@@ -124,11 +126,17 @@ export function machineAddress(
   const candidates = interfaces.filter(({ address, family }) =>
     family === "IPv4" && !address.startsWith("127.")
   );
-  // Destination and mask are zero. The kernel lists the lowest metric first.
-  const routed = Array.from(routes.matchAll(/^(\S+)\t0{8}(?:\t\S+){5}\t0{8}\t/gm))
-    .flatMap(([, name]) => candidates.filter((one) => one.name === name));
+  const routed = defaultInterfaces(routes).flatMap((name) =>
+    candidates.filter((one) => one.name === name)
+  );
   const found = routed[0] ?? candidates.find((one) => !isVirtual(one));
   return found?.address ?? "127.0.0.1";
+}
+
+/** @returns the interfaces with a default route, the one with the lowest metric first */
+export function defaultInterfaces(routes = readSmallFile("/proc/net/route")): readonly string[] {
+  // Destination and mask are zero.
+  return Array.from(routes.matchAll(/^(\S+)\t0{8}(?:\t\S+){5}\t0{8}\t/gm), ([, name]) => name);
 }
 
 /** True for the interfaces of containers and virtual machines. */

@@ -204,7 +204,11 @@ async function inGroup(
 ): Promise<Datastore> {
   const { store } = served;
   const failed = served.failed.then((error) => Promise.reject(error));
-  await Promise.race([settleMember(served, peerUrlOf(group), { log }), failed]);
+  const settled = settleMember(served, peerUrlOf(group), {
+    hasSubstitute: group.hasSubstitute,
+    log,
+  });
+  await Promise.race([settled, failed]);
   const stopRenewing = renewStoreCertificates(served, { etcdPki, host: group.host, log });
   const count = served.group.list().length;
   return {

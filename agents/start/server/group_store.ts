@@ -32,6 +32,8 @@ export interface GroupConfig {
   readonly bind: string;
   /** Address of this member for other servers. */
   readonly host: string;
+  /** True if `host` is only a substitute for an address that is late. */
+  readonly hasSubstitute?: boolean;
   /** Port for other members. */
   readonly peerPort: number;
   /** Port of the etcd API, which requires client certificates. */
@@ -130,7 +132,7 @@ export function renewStoreCertificates(
 export async function settleMember(
   served: ServedStore,
   peerUrl: string,
-  { log }: { readonly log: Log },
+  { hasSubstitute = false, log }: { readonly hasSubstitute?: boolean; readonly log: Log },
 ): Promise<void> {
   const { group, store } = served;
   const findOwn = () => group.list().find((one) => one.id === group.ownId);
@@ -143,7 +145,7 @@ export async function settleMember(
     const hasLeader = leaderId !== 0n;
     // While the member replays its log, its list goes through the cluster's past.
     if (own !== undefined && raftAppliedIndex >= committed) {
-      if (own.peerUrls.join() !== peerUrl) await publishUrl(served, peerUrl);
+      if (own.peerUrls.join() !== peerUrl) await publishUrl(served, peerUrl, hasSubstitute);
       else if (hasLeader && own.isLearner) {
         await group.change({ ask: "memberPromote", id: own.id.toString(16) });
       } else if (hasLeader && !await isBehind(store)) {
@@ -163,9 +165,18 @@ export async function settleMember(
  * Tries once to change this member's URL. That needs no contact with the leader.
  * Errors: as `settleMember`.
  */
-async function publishUrl({ group, store }: ServedStore, peerUrl: string): Promise<void> {
+async function publishUrl(
+  { group, store }: ServedStore,
+  peerUrl: string,
+  hasSubstitute: boolean,
+): Promise<void> {
   try {
-    if (group.list().length > 1) refuseLoopback(peerUrl, group.list());
+    if (group.list().length > 1) {
+      refuseLoopback(peerUrl, group.list());
+      if (hasSubstitute) {
+        throw new UnreachableAddressError(`the other servers might not reach ${peerUrl}`);
+      }
+    }
     const id = group.ownId.toString(16);
     const outcome = await group.change({ ask: "memberUpdate", id, peerUrls: [peerUrl] });
     // "unhealthy" means that another change is under way.
@@ -188,11 +199,11 @@ async function publishUrl({ group, store }: ServedStore, peerUrl: string): Promi
 }
 
 /** Error for a member whose address the other servers could not reach. */
-export class LoopbackError extends StartupError {}
+export class UnreachableAddressError extends StartupError {}
 
 /**
  * Servers on one machine can all have loopback addresses.
- * Errors: throws LoopbackError if this URL has one, and that of a member does not.
+ * Errors: throws UnreachableAddressError if this URL has one, and that of a member does not.
  */
 export function refuseLoopback(
   peerUrl: string,
@@ -200,7 +211,7 @@ export function refuseLoopback(
 ): void {
   if (!isLoopbackUrl(peerUrl)) return;
   if (members.every(({ peerUrls }) => peerUrls.every(isLoopbackUrl))) return;
-  throw new LoopbackError(
+  throw new UnreachableAddressError(
     `the other servers can't reach this one at ${peerUrl}`,
     "remove --bind-address and --advertise-address, or set them to an address of the network",
   );

@@ -11,12 +11,12 @@ import { recordSettings, takeSettings } from "../cluster_settings.ts";
 import { readKubeconfig } from "../processes/component.ts";
 import { type DatastoreTlsFlags, readDatastoreTls } from "../datastore/datastore_tls.ts";
 import { checkAddress } from "../listen_address.ts";
-import { keptAddress, waitForAddress, watchAddress } from "../machine_address.ts";
+import { isSubstitute, keptAddress, waitForAddress, watchAddress } from "../machine_address.ts";
 import type { RunningCluster } from "../parts.ts";
 import { serverAddress } from "../server_address.ts";
 import { refuseLostStore } from "../datastore/store_presence.ts";
 import { keepNodeName, keptNodeName } from "../node/node_name.ts";
-import { LoopbackError } from "./group_store.ts";
+import { UnreachableAddressError } from "./group_store.ts";
 import { joinGroup, type OwnMember } from "./join_group.ts";
 import { type JoinFlags, noteJoining, readJoining } from "./joining.ts";
 import { refuseOtherCluster } from "./other_cluster.ts";
@@ -45,11 +45,13 @@ export interface ServerConfig
   readonly peerPort: number;
   /** Port of the etcd API. */
   readonly clientPort: number;
+  /** See `GroupConfig`. */
+  readonly hasSubstitute?: boolean;
 }
 
 /**
  * A server whose flags name no address keeps that of its last start, and watches it. On a machine
- * without an address, the only server uses the loopback's, and one of several waits.
+ * without its address, the only server uses any other, and one of several waits.
  * Errors: rejects with StartupError.
  */
 export async function bringUpServer(
@@ -62,9 +64,11 @@ export async function bringUpServer(
   const previous = await readKubeconfig(join(given.dataDir, "kubeconfig"))
     .then(({ server }) => new URL(server).hostname, () => undefined);
   try {
-    return await startWatched(given, keptAddress(previous), print);
+    const address = keptAddress(previous);
+    const hasSubstitute = isSubstitute(address, previous);
+    return await startWatched({ ...given, hasSubstitute }, address, print);
   } catch (error) {
-    if (!(error instanceof LoopbackError)) throw error;
+    if (!(error instanceof UnreachableAddressError)) throw error;
   }
   stderrLog("warn")(
     "warn",
@@ -151,7 +155,7 @@ async function joinExternal(config: ServerConfig): Promise<StoreSettings> {
 }
 
 async function joinBuiltIn(config: ServerConfig, name: string): Promise<StoreSettings> {
-  const { bind, clientPort, peerPort } = config;
+  const { bind, clientPort, hasSubstitute, peerPort } = config;
   const address = bind === "localhost" ? "127.0.0.1" : bind;
   checkAddress({ address, port: peerPort }, { address: "--bind-address", port: "--peer-port" });
   checkAddress({ address, port: clientPort }, { address: "--bind-address", port: "--etcd-port" });
@@ -160,7 +164,7 @@ async function joinBuiltIn(config: ServerConfig, name: string): Promise<StoreSet
     throw new StartupError("--port, --peer-port and --etcd-port must be three different ports");
   }
   const host = config.advertiseAddress ?? serverAddress(address).address;
-  const member = { name, bind: address, host, peerPort, clientPort };
+  const member = { name, bind: address, host, peerPort, clientPort, hasSubstitute };
   return { group: { ...member, joins: await joinOnce(config, member) } };
 }
 
