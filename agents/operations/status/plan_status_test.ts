@@ -129,7 +129,7 @@ Deno.test("each problem has advice", () => {
     [
       { isResponding: false, servers: [SERVER, SILENT, { ...SILENT, name: "c" }] },
       /^2 of 3 servers do not respond, .* has no quorum: b at https:.*, c at/,
-      /^start them; if they are permanently lost, see balsa member reset/,
+      /^start them, .* if they are permanently lost, see balsa member reset/,
     ],
     [
       { lastSnapshotMillis: null, servers: [SERVER, SERVER, SERVER] },
