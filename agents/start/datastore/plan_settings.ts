@@ -3,9 +3,9 @@
  * the flag takes the record, and another value stops its start. The records are annotations of the
  * namespace `kube-system`, so every snapshot has them, and an administrator can change them.
  */
-import { isDeepStrictEqual } from "node:util";
 import { type Flag, flagsOf, type TableValues } from "../../../store/base/flags/flag_table.ts";
 import { settingAnnotation } from "../../api/cluster_settings.ts";
+import { equalJson } from "../../api/json_values.ts";
 import { rangeProblems } from "../../controller_manager/nodes/node_ranges.ts";
 import { SETTING_FLAGS } from "../../flags/api_server_flags.ts";
 import { CLOUD_FLAGS } from "../../flags/cloud_flags.ts";
@@ -78,7 +78,7 @@ export function withPodRange(given: GivenFlags): GivenFlags {
 export function differingFlags(one: ClusterSettings, other: ClusterSettings): readonly string[] {
   return flagsOf(RECORDED_FLAGS).filter((flag) => {
     const member = flag.member as keyof ClusterSettings;
-    return !isDeepStrictEqual(one[member], other[member]);
+    return !equalJson(one[member], other[member]);
   }).map(({ names }) => `--${names[0]}`);
 }
 
@@ -92,7 +92,7 @@ function choose(
   if (stored === undefined || given === undefined) return stored ?? given;
   // Without a running server, only a flag can correct the record.
   if (problemOf(flag, stored, serviceCidr) !== null) return given;
-  if (isDeepStrictEqual(valueOf(flag, stored), valueOf(flag, given))) return stored;
+  if (equalJson(valueOf(flag, stored), valueOf(flag, given))) return stored;
   const [name] = flag.names;
   // IPv6 is added server by server.
   if (name === POD_RANGE && given.startsWith(`${stored},`)) return given;

@@ -49,7 +49,7 @@ apiVersion: networking.k8s.io/v1
 kind: Ingress
 metadata: {name: db}
 spec:
-  tls: [{secretName: site}]
+  tls: [{secretName: site, hosts: [site.example]}]
   defaultBackend: {service: {name: db, port: {number: 8080}}}`;
 
 function isWell(site: Site, name = "s1"): Promise<string> {

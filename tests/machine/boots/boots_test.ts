@@ -72,7 +72,10 @@ systemTest(
         const boots = planBoots(seed, hosts);
         const hasPassed = await t.step(`BALSA_TEST_SEED=${seed} begins with this one`, async () => {
           await site.cutPower(...MACHINES);
-          await Promise.all(boots.map((boot) => play(site, boot)));
+          const booting = boots.map((boot) => play(site, boot));
+          // After a failure, no machine may boot during the clean-up.
+          await Promise.allSettled(booting);
+          await Promise.all(booting);
           await assertReturns(site, boots.map(({ host }) => host));
         });
         if (!hasPassed) throw new Error(`after the addresses ${hosts}: ${JSON.stringify(boots)}`);

@@ -64,7 +64,10 @@ export class SystemdMachine {
     try {
       // Before that, commands would run in the host's namespaces.
       await until(() => Deno.readTextFileSync(`/proc/${pid}/comm`) === "systemd\n", 20);
-      await untilPasses(() => machine.ok("systemctl is-active multi-user.target"));
+      // At a later boot, the target can wait for installed services.
+      const hasStarted = "systemctl is-active multi-user.target || " +
+        "systemctl list-jobs | grep balsa-";
+      await untilPasses(() => machine.ok(hasStarted));
       // As that of the system manager, for services of other users.
       await machine.ok("chmod 777 /run/systemd/notify");
     } catch (error) {
