@@ -124,7 +124,7 @@ Deno.test("each problem has advice", () => {
     [
       { servers: [SERVER, { ...SERVER, name: "c" }, { ...SILENT, isForeign: true }] },
       /^server b at https:\S+ does not respond as a member of this cluster$/,
-      /stop it, move its data directory away, and start it with the flags that balsa token create/,
+      /stop it, move its data directory away, and give the flags that balsa token create/,
     ],
     [
       { isResponding: false, servers: [SERVER, SILENT, { ...SILENT, name: "c" }] },
@@ -137,7 +137,7 @@ Deno.test("each problem has advice", () => {
       /^balsa snapshot save/,
     ],
     [{ apiServices: [METRICS] }, /^APIService m is not available: no pod$/, /metrics-server/],
-    [{ isResponding: false, servers: [] }, /^this machine's server does not respond/, /^start it$/],
+    [{ isResponding: false, servers: [] }, /^this machine's server does not respond/, /^start it; .* balsa check /],
     [{ nodes: [node("two", "Unknown")] }, /^node two is not ready: kubelet stopped/, /balsa check/],
     [
       { clocksAhead: [{ url: "https://10.0.0.2:6443", aheadMillis: -3_600_000 }] },
