@@ -41,8 +41,8 @@ function isInSubnet(previous: string | undefined, one: NetworkInterface): boolea
 }
 
 /**
- * True if an address is only a substitute for the previous one, such as that of a VPN before DHCP has
- * responded: it is in another subnet, and its interface has no default route.
+ * True if an address is only a substitute for the previous one, such as that of a VPN before DHCP
+ * has responded: it is in another subnet, and its interface has no default route.
  */
 export function isSubstitute(
   address: string,
@@ -57,7 +57,7 @@ export function isSubstitute(
   );
 }
 
-/** Like `keptAddress`, but waits, without a time limit, while that is the loopback's or a substitute. */
+/** Like `keptAddress`, but waits without a limit while that is the loopback's or a substitute. */
 export async function waitForAddress(previous: string | undefined, clock: Clock): Promise<string> {
   for (;;) {
     const address = keptAddress(previous);

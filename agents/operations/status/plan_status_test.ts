@@ -137,7 +137,11 @@ Deno.test("each problem has advice", () => {
       /^balsa snapshot save/,
     ],
     [{ apiServices: [METRICS] }, /^APIService m is not available: no pod$/, /metrics-server/],
-    [{ isResponding: false, servers: [] }, /^this machine's server does not respond/, /^start it; .* balsa check /],
+    [
+      { isResponding: false, servers: [] },
+      /^this machine's server does not respond/,
+      /^start it; .* balsa check /,
+    ],
     [{ nodes: [node("two", "Unknown")] }, /^node two is not ready: kubelet stopped/, /balsa check/],
     [
       { clocksAhead: [{ url: "https://10.0.0.2:6443", aheadMillis: -3_600_000 }] },

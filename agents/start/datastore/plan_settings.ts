@@ -41,7 +41,7 @@ export interface SettingsPlan {
 }
 
 /**
- * The default is not recorded for an existing cluster: a server that starts later can have the flag.
+ * A default is not recorded, because a server that starts later can have the flag.
  * @param cluster null = this start creates it
  * Errors: throws StartupError if a flag contradicts the cluster, or a record is invalid.
  */

@@ -83,7 +83,7 @@ export async function joinGroup(request: JoinRequest): Promise<readonly ClusterM
   const members = listOf(await askGroup(remote, { kind: "list" }, ports));
   const peerUrls = [peerUrlOf(request)];
   refuseLoopback(peerUrls[0], members);
-  // This rejects contradicting flags. A server that stops after it was added would count for the quorum.
+  // A server whose flags stop it after it was added would count for the quorum.
   planSettings(await readRemoteCluster(remote), request.givenFlags);
   const former = members.find((one) => one.peerUrls.join() === peerUrls.join());
   const namesake = members.find((one) => one.name === request.name && one !== former);

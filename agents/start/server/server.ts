@@ -106,7 +106,7 @@ async function startServer(
   await makeDataDirectory(dataDir);
   const name = await keptNodeName(given) ?? Deno.hostname().toLowerCase();
   const archivesDirectory = join(dataDir, ARCHIVES_DIRECTORY);
-  // A member that can't start would keep other servers from joining, so all checks precede the join.
+  // A member that can't start would keep other servers from joining, so the checks come first.
   const checked = await prepare({ ...given, group: null, archivesDirectory });
   const store = given.datastoreEndpoint.length > 0
     ? await joinExternal(given)

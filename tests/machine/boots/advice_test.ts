@@ -1,7 +1,7 @@
 /**
- * Causes the problems that `balsa status` reports about machines, follows its advice and the manual,
- * and checks that the cluster is healthy again. `shared/` does that for firewalls and ports of
- * Ingresses, and `recovery/` for the loss of most servers.
+ * Causes the problems that `balsa status` reports about machines, follows its advice and the
+ * manual, and checks that the cluster is healthy again. `shared/` does that for firewalls and ports
+ * of Ingresses, and `recovery/` for the loss of most servers.
  */
 import assert from "node:assert/strict";
 import { join } from "node:path";

@@ -15,7 +15,7 @@ export const NEEDS = [...RUNTIME_NEEDS, ...["kubectl-1.36", "nft", "systemd"] as
 const RETURN_MILLIS = 300_000;
 const POLL_MILLIS = 3_000;
 
-/** These machines have no journal, so each unit also writes to a file, which `journalctl` prints. */
+/** These machines have no journal, so each unit writes to a file, which `journalctl` prints. */
 const JOURNAL = `mkdir -p /etc/systemd/system/balsa-.service.d
 printf '[Service]\\nStandardOutput=append:/var/log/%%N\\n' > /etc/systemd/system/balsa-.service.d/to-file.conf
 cat > /usr/local/bin/journalctl <<'END'

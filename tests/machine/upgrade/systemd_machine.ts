@@ -1,6 +1,7 @@
 /**
- * A machine with its own systemd, network, host name, /etc, /opt and /run. The manager runs with `--user`, so
- * that it changes nothing on the host, but at the system manager's socket and with its directories.
+ * A machine with its own systemd, network, host name, /etc, /opt and /run. The manager runs with
+ * `--user`, so that it changes nothing on the host, but at the system manager's socket and with its
+ * directories.
  */
 import assert from "node:assert/strict";
 import { existsSync } from "node:fs";

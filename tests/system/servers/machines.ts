@@ -74,7 +74,7 @@ export class Machines {
     await must([requireTool("ip"), "-n", namespaceOf(name), "-batch", "-"], commands);
   }
 
-  /** Replaces a machine's network by one without addresses, rules and other links, as a boot does. */
+  /** Replaces a machine's network by one without addresses, rules and links, as a boot does. */
   async resetNetwork(name: string): Promise<void> {
     const ip = requireTool("ip");
     const own = namespaceOf(name);

@@ -124,8 +124,8 @@ function podPaths(facts: PathFacts): readonly Path[] {
     const { name } = node.metadata;
     if (address === null) return unchecked(subject, `no pod runs in the pod network of ${name}`);
     const isOwn = name === facts.own.metadata.name;
-    // A NetworkPolicy drops the packets of other nodes, but none selects a bridge. Without a tunnel,
-    // a firewall can close the bridge instead.
+    // A NetworkPolicy drops the packets of other nodes, but none selects a bridge. Without a
+    // tunnel, a firewall can close the bridge instead.
     const bridges = isOwn ? [] : rangesOf(node).map(bridgeAddressOf)
       .filter((one) => one.includes(":") === address.includes(":"));
     return {

@@ -37,7 +37,7 @@ export function servedAddresses(
   return [...new Set(addresses.filter((one) => parseAddress(one) !== null))];
 }
 
-/** @returns the published and internal addresses that a Gateway names; the former if it names none */
+/** @returns the addresses that a Gateway names; the published ones if it names none */
 export function publishedFor(
   gateway: Gateway,
   published: readonly string[],
