@@ -47,6 +47,8 @@ export interface MachineFacts {
   readonly isInUserNamespace?: boolean;
   /** One, or one of each family: the main one first. */
   readonly addresses: readonly string[];
+  /** The addresses for clients outside of the cluster; absent = none. */
+  readonly externalAddresses?: readonly string[];
   /** Resources that are reserved for the system. */
   readonly reserved?: Reserved;
   /** Amounts that evictions keep free. Default: those of upstream. */
@@ -108,7 +110,9 @@ export function isUserNamespace(uidMap: string): boolean {
 }
 
 /** Properties of a network interface that determine whether other machines can reach it. */
-export type NetworkInterface = Pick<Deno.NetworkInterfaceInfo, "name" | "family" | "address">;
+export type NetworkInterface =
+  & Pick<Deno.NetworkInterfaceInfo, "name" | "family" | "address">
+  & Partial<Pick<Deno.NetworkInterfaceInfo, "cidr">>;
 
 /**
  * An IPv4 address of the interface with the default route, else the first one that other machines
@@ -122,11 +126,17 @@ export function machineAddress(
   const candidates = interfaces.filter(({ address, family }) =>
     family === "IPv4" && !address.startsWith("127.")
   );
-  // Destination and mask are zero. The kernel lists the lowest metric first.
-  const routed = Array.from(routes.matchAll(/^(\S+)\t0{8}(?:\t\S+){5}\t0{8}\t/gm))
-    .flatMap(([, name]) => candidates.filter((one) => one.name === name));
+  const routed = defaultInterfaces(routes).flatMap((name) =>
+    candidates.filter((one) => one.name === name)
+  );
   const found = routed[0] ?? candidates.find((one) => !isVirtual(one));
   return found?.address ?? "127.0.0.1";
+}
+
+/** @returns the interfaces with a default route, the one with the lowest metric first */
+export function defaultInterfaces(routes = readSmallFile("/proc/net/route")): readonly string[] {
+  // Destination and mask are zero.
+  return Array.from(routes.matchAll(/^(\S+)\t0{8}(?:\t\S+){5}\t0{8}\t/gm), ([, name]) => name);
 }
 
 /** True for the interfaces of containers and virtual machines. */
@@ -262,12 +272,16 @@ function diskMessage(closeThresholds: readonly string[]): string {
 function nodeAddresses(
   { status }: KubeObject,
   { cloud, name }: NodeIdentity,
-  { addresses }: MachineFacts,
+  { addresses, externalAddresses = [] }: MachineFacts,
 ): readonly NodeAddress[] {
   const hostname = { type: "Hostname", address: name };
   if (cloud !== undefined && status?.addresses?.length > 0) return status.addresses;
   if (cloud?.nodeIps.length === 0) return [hostname];
-  return [...addresses.map((address) => ({ type: "InternalIP", address })), hostname];
+  return [
+    ...addresses.map((address) => ({ type: "InternalIP", address })),
+    ...externalAddresses.map((address) => ({ type: "ExternalIP", address })),
+    hostname,
+  ];
 }
 
 /** Why a node is not ready; empty = it is. */

@@ -119,6 +119,7 @@ export function observeStatus(
           pods: otherPods,
           // The count and the watch can be some revisions apart.
           runningPods: Math.max(0, allPods - otherPods.length),
+          volumes: volumes.list(),
           keptVolumes: keptVolumes(listed, volumes.list()),
           volumesDirectories: volumesDirectories(listed, volumes.list()),
           workloads: workloads.flatMap((digest) => digest.list()),

@@ -124,12 +124,12 @@ Deno.test("each problem has advice", () => {
     [
       { servers: [SERVER, { ...SERVER, name: "c" }, { ...SILENT, isForeign: true }] },
       /^server b at https:\S+ does not respond as a member of this cluster$/,
-      /stop it, move its data directory away, and start it with the flags that balsa token create/,
+      /stop it, move its data directory away, and give the flags that balsa token create/,
     ],
     [
       { isResponding: false, servers: [SERVER, SILENT, { ...SILENT, name: "c" }] },
       /^2 of 3 servers do not respond, .* has no quorum: b at https:.*, c at/,
-      /^start them; if they are permanently lost, see balsa member reset/,
+      /^start them, .* if they are permanently lost, see balsa member reset/,
     ],
     [
       { lastSnapshotMillis: null, servers: [SERVER, SERVER, SERVER] },
@@ -137,7 +137,11 @@ Deno.test("each problem has advice", () => {
       /^balsa snapshot save/,
     ],
     [{ apiServices: [METRICS] }, /^APIService m is not available: no pod$/, /metrics-server/],
-    [{ isResponding: false, servers: [] }, /^this machine's server does not respond/, /^start it$/],
+    [
+      { isResponding: false, servers: [] },
+      /^this machine's server does not respond/,
+      /^start it; .* balsa check /,
+    ],
     [{ nodes: [node("two", "Unknown")] }, /^node two is not ready: kubelet stopped/, /balsa check/],
     [
       { clocksAhead: [{ url: "https://10.0.0.2:6443", aheadMillis: -3_600_000 }] },
@@ -246,12 +250,14 @@ Deno.test("simulated nodes need no cgroups, and get advice of their own", () => 
   const { metadata, status } = node("hollow-9", "Unknown");
   const nodeInfo = { containerRuntimeVersion: "hollow://1.0" };
   const hollow = { metadata, status: { ...status, nodeInfo } } as KubeObject;
-  const checks = [{ state: "warning", subject: "cgroups", detail: "version 1" }] as const;
+  const checks = [{ state: "problem", subject: "cgroups", detail: "not mounted" }] as const;
   const { problems } = planStatus({ ...GOOD, checks, nodes: [hollow] });
   assert.equal(problems.length, 1);
   assert.match(problems[0].advice, /start balsa up with the --hollow flags that created it/);
   const mixed = planStatus({ ...GOOD, checks, nodes: [hollow, node("one")] });
   assert.equal(mixed.problems[1].what, "this machine's cgroups");
+  const old = [{ state: "warning", subject: "cgroups", detail: "version 1" }] as const;
+  assert.deepEqual(planStatus({ ...GOOD, checks: old }).problems, []);
 });
 
 Deno.test("the nodes whose paths were not checked are counted, and are not a problem", () => {

@@ -7,15 +7,16 @@ import { systemClock } from "../../machine/clock.ts";
 import { stderrLog } from "../../machine/log.ts";
 import { StartupError } from "../../machine/startup_error.ts";
 import { type ClusterConfig, prepare, runCluster } from "../cluster.ts";
+import { recordSettings, takeSettings } from "../cluster_settings.ts";
 import { readKubeconfig } from "../processes/component.ts";
 import { type DatastoreTlsFlags, readDatastoreTls } from "../datastore/datastore_tls.ts";
 import { checkAddress } from "../listen_address.ts";
-import { keptAddress, waitForAddress, watchAddress } from "../machine_address.ts";
+import { isSubstitute, keptAddress, waitForAddress, watchAddress } from "../machine_address.ts";
 import type { RunningCluster } from "../parts.ts";
 import { serverAddress } from "../server_address.ts";
 import { refuseLostStore } from "../datastore/store_presence.ts";
 import { keepNodeName, keptNodeName } from "../node/node_name.ts";
-import { LoopbackError } from "./group_store.ts";
+import { UnreachableAddressError } from "./group_store.ts";
 import { joinGroup, type OwnMember } from "./join_group.ts";
 import { type JoinFlags, noteJoining, readJoining } from "./joining.ts";
 import { refuseOtherCluster } from "./other_cluster.ts";
@@ -44,11 +45,13 @@ export interface ServerConfig
   readonly peerPort: number;
   /** Port of the etcd API. */
   readonly clientPort: number;
+  /** See `GroupConfig`. */
+  readonly hasSubstitute?: boolean;
 }
 
 /**
  * A server whose flags name no address keeps that of its last start, and watches it. On a machine
- * without an address, the only server uses the loopback's, and one of several waits.
+ * without its address, the only server uses any other, and one of several waits.
  * Errors: rejects with StartupError.
  */
 export async function bringUpServer(
@@ -61,9 +64,11 @@ export async function bringUpServer(
   const previous = await readKubeconfig(join(given.dataDir, "kubeconfig"))
     .then(({ server }) => new URL(server).hostname, () => undefined);
   try {
-    return await startWatched(given, keptAddress(previous), print);
+    const address = keptAddress(previous);
+    const hasSubstitute = isSubstitute(address, previous);
+    return await startWatched({ ...given, hasSubstitute }, address, print);
   } catch (error) {
-    if (!(error instanceof LoopbackError)) throw error;
+    if (!(error instanceof UnreachableAddressError)) throw error;
   }
   stderrLog("warn")(
     "warn",
@@ -100,16 +105,20 @@ async function startServer(
   const { dataDir } = given;
   await makeDataDirectory(dataDir);
   const name = await keptNodeName(given) ?? Deno.hostname().toLowerCase();
+  const archivesDirectory = join(dataDir, ARCHIVES_DIRECTORY);
+  // A member that can't start would keep other servers from joining, so the checks come first.
+  const checked = await prepare({ ...given, group: null, archivesDirectory });
   const store = given.datastoreEndpoint.length > 0
     ? await joinExternal(given)
     : await joinBuiltIn(given, name);
-  const archivesDirectory = join(dataDir, ARCHIVES_DIRECTORY);
-  const prepared = await prepare({ ...given, ...store, archivesDirectory });
+  const prepared = { ...checked, config: { ...checked.config, ...store } };
   // Unlike `up`, it has no forks, whose UI listens on 127.0.0.1, and prints no code for the
   // browser, because its output is usually a log.
-  return await runCluster(prepared, print, async (starting) => {
-    const datastore = await startStore(starting);
+  return await runCluster(prepared, print, async (opening) => {
+    const datastore = await startStore(opening);
+    const starting = await takeSettings(opening, datastore, true);
     const plane = await startApiServer(starting, datastore);
+    await recordSettings(starting, plane);
     await startComponents(starting, plane, whileLeading(name, datastore));
     const commands = await writeAccess(starting, plane);
     await starting.progress.step("nodes", () => Promise.resolve({ value: null, detail: "none" }));
@@ -146,12 +155,16 @@ async function joinExternal(config: ServerConfig): Promise<StoreSettings> {
 }
 
 async function joinBuiltIn(config: ServerConfig, name: string): Promise<StoreSettings> {
-  const { bind, clientPort, peerPort } = config;
+  const { bind, clientPort, hasSubstitute, peerPort } = config;
   const address = bind === "localhost" ? "127.0.0.1" : bind;
   checkAddress({ address, port: peerPort }, { address: "--bind-address", port: "--peer-port" });
   checkAddress({ address, port: clientPort }, { address: "--bind-address", port: "--etcd-port" });
+  const ports = [config.port, peerPort, clientPort].filter((port) => port !== 0);
+  if (new Set(ports).size < ports.length) {
+    throw new StartupError("--port, --peer-port and --etcd-port must be three different ports");
+  }
   const host = config.advertiseAddress ?? serverAddress(address).address;
-  const member = { name, bind: address, host, peerPort, clientPort };
+  const member = { name, bind: address, host, peerPort, clientPort, hasSubstitute };
   return { group: { ...member, joins: await joinOnce(config, member) } };
 }
 
@@ -160,11 +173,11 @@ async function joinOnce(
   config: ServerConfig,
   own: OwnMember,
 ): Promise<readonly ClusterMember[] | null> {
-  const { dataDir, settings: { serviceCidr } } = config;
+  const { dataDir, givenFlags } = config;
   const canJoin = config.server !== null || config.token !== null || config.tokenFile !== null;
   if (await refuseLostStore(dataDir, { canJoin, isServer: true }) === "join") {
     const joining = await readJoining(config);
-    const members = await joinGroup({ ...joining, ...own, dataDir, serviceCidr });
+    const members = await joinGroup({ ...joining, ...own, dataDir, givenFlags });
     await noteJoining(dataDir, joining);
     return members;
   }
