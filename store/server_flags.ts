@@ -71,8 +71,17 @@ const initialMember = single<readonly [name: string, url: string]>("NAME=URL", (
   return { value: [given.slice(0, at), given.slice(at + 1)] };
 });
 
+/** A duration of Go, such as 1h30m. */
+const DURATION = /^(\d+(\.\d+)?(ms|s|m|h))+$/;
+
+/** In milliseconds. */
+const duration: FlagType<number> = single<number>("TIME", (value) => {
+  if (value === "0" || DURATION.test(value)) return { value: millisOf(value) };
+  return { problem: "must be a duration such as 5s" };
+});
+
 const retention: FlagType<string> = single<string>("TIME|N", (value) => {
-  if (/^(\d+|(\d+(\.\d+)?(ms|s|m|h))+)$/.test(value)) return { value };
+  if (/^\d+$/.test(value) || DURATION.test(value)) return { value };
   return { problem: "must be hours, a duration such as 30m, or a number of revisions" };
 });
 
@@ -87,6 +96,7 @@ export const MEMBER_FLAGS = {
   "auto-compaction-mode": [choice(["periodic", "revision"]), "periodic", "unit of --auto-compaction-retention: time or revisions"],
   "auto-compaction-retention": [retention, "0", "history that automatic compaction keeps: hours, a duration such as 30m, or revisions; 0 = all"],
   "max-request-bytes": [integer(1024, MAX_REQUEST_BYTES), "1572864", "largest client request in bytes"],
+  "watch-progress-notify-interval": [duration, "10m", "time between the progress notices of an idle watch that requests them"],
   "storage-version": [optional(integer(2, 2)), "", "raise the data format of all members to this version (default: the newest for a new store)"],
   "unsafe-no-fsync": [boolean, "false", "never sync the disk, for tests: a crash of the machine can lose or damage the data"],
   "log-level": [choice(["debug", "info", "warn", "error"]), "info", "lowest level that is logged"],
@@ -231,6 +241,7 @@ export function settingsOf(flags: ServerFlags): ServerSettings {
       ...(isStorageVersion(flags.storageVersion) ? { storageVersion: flags.storageVersion } : {}),
       autoCompactionMode: flags.autoCompactionMode,
       autoCompactionRetention: retentionOf(flags),
+      watchProgressIntervalMillis: flags.watchProgressNotifyInterval,
     },
     listenClientUrls: flags.listenClientUrls,
     listenMetricsUrls: flags.listenMetricsUrls,
@@ -296,11 +307,15 @@ function tlsProblems(prefix: string, flags: TlsFlags): readonly string[] {
   ];
 }
 
-/** Periodic: a bare number counts hours, as etcd reads it; else a duration of Go, such as 1h30m. */
+/** Periodic: a bare number counts hours, as etcd reads it; else a duration. */
 function retentionOf({ autoCompactionMode, autoCompactionRetention: text }: ServerFlags): number {
   if (/^\d+$/.test(text)) {
     return autoCompactionMode === "revision" ? Number(text) : Number(text) * UNIT_MILLIS.h;
   }
+  return millisOf(text);
+}
+
+function millisOf(text: string): number {
   const parts = [...text.matchAll(/([\d.]+)(ms|s|m|h)/g)];
   return Math.round(parts.reduce((sum, [, count, unit]) => sum + +count * UNIT_MILLIS[unit], 0));
 }

@@ -105,6 +105,14 @@ Deno.test("retention counts hours, durations, or revisions by mode", () => {
   );
 });
 
+Deno.test("the interval of progress notices is a duration", () => {
+  const interval = (...args: string[]) => settingsOf(args).store.watchProgressIntervalMillis;
+  equal(interval(), 600_000);
+  equal(interval("--watch-progress-notify-interval=5s"), 5_000);
+  equal(interval("--watch-progress-notify-interval=0"), 0);
+  equal(parseServerFlags(["--watch-progress-notify-interval=5"], {}).kind, "problems");
+});
+
 Deno.test("reports all problems together", () => {
   const parsed = parseServerFlags(
     ["--no-such-flag=1", "stray", "--snapshot-count=x", "--log-level=loud", "--name"],

@@ -41,8 +41,8 @@ export function* importBolt(file: BoltReader, bumpRevision = 0): Generator<Uint8
     // `etcdutl snapshot restore --bump-revision` leaves a revision that holds nothing.
     if (value.length === 0) continue;
     const { main, sub, isDeleted } = revision;
-    const isBase = main <= finished;
-    // A finished compaction leaves at most the deletion itself, which is not readable any more.
+    // A watch can start at the compacted revision, so the records of that one remain events.
+    const isBase = main < finished;
     if (isDeleted && isBase) continue;
     const record = isDeleted ? deletion(fields, value, main) : value;
     encoder.record(record, sub, { isDeleted, isBase });

@@ -136,7 +136,8 @@ export class RemoteWatch implements WatchHandle {
     if (response.events.length === 0 && !response.fragment) {
       return this.#onProgress(response.revision);
     }
-    this.#parts.push(...response.events);
+    // One revision can have more events than a call can have arguments.
+    for (const event of response.events) this.#parts.push(event);
     if (response.fragment) return;
     const events = this.#parts;
     this.#parts = [];

@@ -37,6 +37,8 @@ export class Background {
   readonly #snapshotTask = new ReadTask();
   readonly #catchUpTask = new ReadTask();
   #isCompacting = true;
+  /** Set while a caller waits for the end of the compaction. */
+  #compacted: PromiseWithResolvers<void> | null = null;
   /** The storage version of the last snapshot that began. */
   #snapshotVersion = 1;
 
@@ -49,17 +51,38 @@ export class Background {
     this.#isCompacting = true;
   }
 
+  /** Resolves in the step that finds the compaction finished, or at `stop`. */
+  whenCompacted(): Promise<void> {
+    this.#compacted ??= Promise.withResolvers();
+    return this.#compacted.promise;
+  }
+
+  /** No further step follows. */
+  stop(): void {
+    this.#compacted?.resolve();
+  }
+
   /** One slice of each kind of work. @returns whether more waits */
   step(isWriting: boolean): boolean {
     const { machine, snapshotter } = this.#parts;
     const load = isWriting ? "busy" : "idle";
-    if (this.#isCompacting) this.#isCompacting = machine.compactStep(COMPACT_KEYS[load]);
+    this.#stepCompaction(COMPACT_KEYS[load]);
     this.#startSnapshotIfDue();
     const snapshotting = snapshotter.isRunning &&
       this.#runSlice(this.#snapshotTask, () => this.#stepSnapshot(isWriting));
     const lagging = machine.watches.laggingCount > 0 &&
       this.#runSlice(this.#catchUpTask, () => machine.watches.catchUpStep(CATCH_UP_RECORDS[load]));
     return snapshotting || lagging || this.#isCompacting;
+  }
+
+  #stepCompaction(budgetKeys: number): void {
+    const { machine } = this.#parts;
+    // A reader that pins history pauses the compaction, and does not report its end.
+    if (!this.#isCompacting && this.#compacted === null) return;
+    this.#isCompacting = machine.compactStep(budgetKeys);
+    if (!machine.state.kv.compaction.isFinished) return;
+    this.#compacted?.resolve();
+    this.#compacted = null;
   }
 
   #startSnapshotIfDue(): void {

@@ -10,7 +10,7 @@ import type { Member } from "./member.ts";
 import { manageSpace } from "./space.ts";
 
 /** Interval of progress notices for watchers that requested them. */
-const PROGRESS_MILLIS = 10 * 60 * 1000;
+const DEFAULT_PROGRESS_MILLIS = 10 * 60 * 1000;
 /** By revisions, the store is compacted this often. */
 const REVISION_PERIOD_MILLIS = 5 * 60 * 1000;
 /** Periodic compaction samples the revision at most this often. */
@@ -20,14 +20,15 @@ const SAMPLES_PER_RETENTION = 10;
 /** Starts a member's upkeep; it ends with the member's ticks. */
 export function startUpkeep(member: Member, timer: Timer): void {
   const compactor = new AutoCompactor(member, timer.now());
-  let nextProgress = timer.now() + PROGRESS_MILLIS;
+  const progressMillis = member.config.watchProgressIntervalMillis || DEFAULT_PROGRESS_MILLIS;
+  let nextProgress = timer.now() + progressMillis;
   let alarmUntil = 0;
   const managesSpace = member.config.managesSpace === true;
   if (managesSpace) manageSpace(member, timer);
   member.onTick(() => {
     const now = timer.now();
     if (now >= nextProgress) {
-      nextProgress = now + PROGRESS_MILLIS;
+      nextProgress = now + progressMillis;
       member.machine.watches.progressTick();
     }
     if (!managesSpace && now >= alarmUntil && exceedsQuota(member)) {

@@ -168,7 +168,7 @@ export class StateMachine {
   }
 
   /** @returns the failure if the identity must not read the range of a watch */
-  checkWatchAccess(request: WatchRequest, identity: Identity): StoreFailure | undefined {
+  checkWatchAccess(request: WatchRequest, identity?: Identity): StoreFailure | undefined {
     return this.#requestAuth.range(request, identity);
   }
 

@@ -59,6 +59,12 @@ Deno.test("serves health, readiness, version and metrics on the API port", async
     assert.equal((await get("/health?serializable=true"))[0], 200);
     member.failure = { kind: "noLeader" };
     assert.equal((await get("/readyz"))[0], 503);
+    assert.equal((await get("/readyz?exclude=linearizable_read"))[0], 200);
+    assert.equal((await get("/readyz/linearizable_read"))[0], 503);
+    assert.deepEqual(await get("/readyz/non_learner?verbose"), [200, "[+]non_learner ok\nok\n"]);
+    assert.deepEqual(await get("/readyz/data_corruption"), [200, "ok\n"]);
+    assert.deepEqual(await get("/livez/serializable_read"), [200, "ok\n"]);
+    assert.equal((await get("/livez/non_learner"))[0], 404);
   } finally {
     await serving.close(0);
   }
@@ -74,6 +80,7 @@ Deno.test("a port for metrics serves metrics and health, and neither keys nor gR
     return response.status;
   };
   assert.deepEqual([await status("/metrics"), await status("/health")], [200, 200]);
+  assert.equal(await status("/readyz/serializable_read"), 200);
   assert.equal(await status("/v3/kv/range", { method: "POST", body: '{"key":"AA=="}' }), 404);
   const store = await openRemoteStore({ endpoints: [url], requestTimeoutMillis: 200 }, ports);
   assert.equal("put" in store, false, "the metrics port answered gRPC");

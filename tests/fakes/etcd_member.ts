@@ -32,6 +32,7 @@ export class FakeMember implements MemberApi {
   raftTerm = 2;
   isLearner = false;
   isServing = true;
+  isLeaving = false;
   isAvailable = true;
   /** Changes `isAvailable`, and notifies the server. */
   setAvailable: (isAvailable: boolean) => void = () => {};
@@ -141,7 +142,7 @@ export class FakeMember implements MemberApi {
   };
 
   checkWatch: MemberApi["checkWatch"] = (request, caller) =>
-    this.machine.checkWatchAccess(request, caller) ?? null;
+    this.machine.checkWatchAccess(request, caller ?? undefined) ?? null;
 
   leaseKeepAlive: MemberApi["leaseKeepAlive"] = (id, done) => {
     const lease = this.machine.leases.get(id);
@@ -237,7 +238,7 @@ export class FakeMember implements MemberApi {
     return this.machine.alarms("none");
   }
 
-  defragment: MemberApi["defragment"] = () => Promise.resolve({ kind: "done" as const });
+  finishCompaction: MemberApi["finishCompaction"] = () => Promise.resolve({ kind: "done" });
 
   hashKv: MemberApi["hashKv"] = (revision) => {
     const reader = this.machine.openHash(revision);

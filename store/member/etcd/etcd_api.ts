@@ -91,6 +91,10 @@ export class EtcdApi implements MemberApi {
     return this.#member.isServing;
   }
 
+  get isLeaving(): boolean {
+    return this.#member.stopped || this.#member.membership.isRemoved(this.memberId);
+  }
+
   get isAvailable(): boolean {
     return this.#member.isServing && !this.#opened.fullDisk.isWithdrawn;
   }
@@ -179,7 +183,7 @@ export class EtcdApi implements MemberApi {
     this.#member.machine.watch(request, onNotice, caller ?? undefined);
 
   checkWatch: MemberApi["checkWatch"] = (request, caller) =>
-    this.#member.machine.checkWatchAccess(request, caller) ?? null;
+    this.#member.machine.checkWatchAccess(request, caller ?? undefined) ?? null;
 
   leaseKeepAlive: MemberApi["leaseKeepAlive"] = (id, done, caller) => {
     const outcome = this.#member.machine.checkLeaseRenewal(id, caller ?? undefined) ??
@@ -258,10 +262,9 @@ export class EtcdApi implements MemberApi {
     return [...raised, { memberId: this.memberId, alarm: "noSpace" }];
   }
 
-  /** Segments are freed as compaction empties them, so there is nothing left to do. */
-  defragment: MemberApi["defragment"] = () => {
-    this.#member.scheduleWork();
-    return Promise.resolve({ kind: "done" as const });
+  finishCompaction: MemberApi["finishCompaction"] = async () => {
+    await this.#member.whenCompacted();
+    return this.#member.stopped ? { kind: "stopped" } : { kind: "done" };
   };
 
   hashKv: MemberApi["hashKv"] = async (revision) => {

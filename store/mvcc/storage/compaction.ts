@@ -43,6 +43,11 @@ export class Compaction {
     this.#kv = kv;
   }
 
+  /** True if all history before the compact revision is freed. */
+  get isFinished(): boolean {
+    return this.#phase === "idle" && this.finishedRevision >= this.#kv.compactRevision;
+  }
+
   /**
    * Continues the compaction.
    * @param budget units of work, about 2 million per second: reading a record is one, and so is
@@ -54,7 +59,7 @@ export class Compaction {
     let left = budget;
     while (left > 0) {
       if (this.#phase === "idle") {
-        if (this.finishedRevision >= this.#kv.compactRevision) return false;
+        if (this.isFinished) return false;
         this.#target = this.#kv.compactRevision;
         this.#walk = this.#kv.history.walkFrom(this.finishedRevision);
         this.#phase = "versions";

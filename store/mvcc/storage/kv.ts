@@ -236,7 +236,8 @@ export class Kv {
   }
 
   get dbSizeInUseBytes(): number {
-    return this.history.arena.liveBytes + this.#valueBytes + this.#indexBytes;
+    const indexBytes = this.#indexBytes - this.versions.freeBytes;
+    return this.history.arena.liveBytes + this.#valueBytes + indexBytes;
   }
 
   get #valueBytes(): number {

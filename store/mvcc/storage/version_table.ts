@@ -36,6 +36,11 @@ export class VersionTable {
     return this.#pages.length * (4 << (PAGE_BITS + STRIDE_BITS));
   }
 
+  /** Bytes of freed versions, which later writes reuse. */
+  get freeBytes(): number {
+    return this.#freeCount * (4 << STRIDE_BITS);
+  }
+
   /** Versions in use. */
   get count(): number {
     return this.#next - 1 - this.#freeCount;

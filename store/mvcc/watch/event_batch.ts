@@ -25,6 +25,7 @@ export class EventBatch {
   /** The watcher has now seen everything up to here. */
   readonly revision: number;
   readonly #history: Kv["history"];
+  readonly #versions: Kv["versions"];
   /** Versions. */
   readonly #records: number[] = [];
   /** As long as `#records` if previous values were requested, else empty. */
@@ -41,6 +42,7 @@ export class EventBatch {
   constructor(kv: Kv, versions: readonly number[], options: EventOptions, revision: number) {
     this.revision = revision;
     this.#history = kv.history;
+    this.#versions = kv.versions;
     for (const version of versions) {
       const deleted = kv.versions.isTombstone(version);
       if (deleted ? options.noDelete : options.noPut) continue;
@@ -63,6 +65,11 @@ export class EventBatch {
   /** Events in the batch; 0 when all were filtered out. */
   get size(): number {
     return this.#records.length;
+  }
+
+  /** @returns the revision of the event at an index */
+  revisionAt(event: number): number {
+    return this.#versions.revisionOf(this.#records[event]);
   }
 
   /** @returns false if the notice must wait for values */

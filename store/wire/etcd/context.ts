@@ -73,6 +73,17 @@ export class ServiceContext {
     return { kind: "caller", caller: auth.callerOfCertificate(commonName) };
   }
 
+  /**
+   * For a call that has waited: users and roles can have changed, and its token can have expired.
+   * @param caller the identity at the call's start
+   * @returns the same user with the current permissions
+   */
+  currentCaller(call: UnaryCall, caller: Identity | null): Identity | null {
+    if (caller !== null) return { user: caller.user, authRevision: this.member.auth.revision() };
+    const found = this.callerOf(call);
+    return found.kind === "caller" ? found.caller : null;
+  }
+
   /** True for a wrong token, and for one whose user or `auth enable` is not applied here yet. */
   hasUnknownToken(call: UnaryCall): boolean {
     const { auth } = this.member;
@@ -104,8 +115,16 @@ export class ServiceContext {
   lacksLeader(call: UnaryCall): boolean {
     if (!this.requiresLeader(call)) return false;
     if (this.member.status().leaderId !== 0n) return false;
-    this.fail(call, { kind: "noLeader" });
+    this.failWithoutLeader(call);
     return true;
+  }
+
+  /**
+   * etcd's client ends its watches after "no leader". A member that leaves knows no leader although
+   * the cluster has one, so it reports its own end instead.
+   */
+  failWithoutLeader(call: UnaryCall): void {
+    this.fail(call, { kind: this.member.isLeaving ? "stopped" : "noLeader" });
   }
 
   /** Runs `body` with the caller, or fails the call. */

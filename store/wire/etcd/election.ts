@@ -29,7 +29,7 @@ export function electionMethods(context: ServiceContext): [string, Method][] {
       respondOnce(
         context,
         call,
-        (message, caller) => body(message, new KeyQueue(context.member, caller, call)),
+        (message, caller) => body(message, new KeyQueue(context, caller, call)),
       ),
   });
   return [
@@ -95,7 +95,7 @@ async function observe(
   call: StreamingCall,
   { message, caller }: { readonly message: Uint8Array; readonly caller: Identity | null },
 ): Promise<never> {
-  const queue = new KeyQueue(context.member, caller, call);
+  const queue = new KeyQueue(context, caller, call);
   const { name } = decodeLeniently<Request>("LeaderRequest", message);
   const places = placesOf(name);
   const send = (kv: KeyValue, revision: number) => {

@@ -164,3 +164,12 @@ export function failureOf(status: GrpcStatus): StoreFailure | undefined {
   }
   return undefined;
 }
+
+/**
+ * True if users or roles changed while a request waited. It had no effect, and can be repeated with
+ * its caller's current identity.
+ */
+export function isOutdated(outcome: { readonly kind: string }): boolean {
+  return isMemberFailure(outcome) && outcome.kind === "auth" &&
+    outcome.reason === "authOldRevision";
+}

@@ -17,7 +17,7 @@ import type {
 import type { StreamingCall } from "../../base/grpc/server.ts";
 import { GrpcCode, type GrpcStatus } from "../../base/grpc/status.ts";
 import type { ServiceContext } from "./context.ts";
-import { isMemberFailure, statusOf } from "./errors.ts";
+import { isMemberFailure, isOutdated, statusOf } from "./errors.ts";
 import type { MemberApi, MemberFailure, WireCommand } from "./member_api.ts";
 
 /** TTL of a lease that the request does not name, seconds. */
@@ -40,18 +40,18 @@ export interface Place {
 }
 
 /**
- * The steps of one call, run as its caller; each throws `Refusal` after the client has
- * disconnected.
+ * The steps of one call. A call can wait for hours, so each step has the current permissions of the
+ * caller. Each throws `Refusal` after the client has disconnected.
  */
 export class KeyQueue {
   readonly #member: MemberApi;
-  readonly #caller: Identity | null;
+  readonly #currentCaller: () => Identity | null;
   #isLeft = false;
   #onLeft: () => void = () => {};
 
-  constructor(member: MemberApi, caller: Identity | null, call: StreamingCall) {
-    this.#member = member;
-    this.#caller = caller;
+  constructor(context: ServiceContext, caller: Identity | null, call: StreamingCall) {
+    this.#member = context.member;
+    this.#currentCaller = () => context.currentCaller(call, caller);
     call.onCancel = () => {
       this.#isLeft = true;
       this.#onLeft();
@@ -125,7 +125,12 @@ export class KeyQueue {
       success: [{ kind: "deleteRange", key }],
       failure: [],
     });
-    this.#member.submit("txn", writer.finish(), this.#caller, () => {});
+    const message = writer.finish();
+    const submit = (): void =>
+      this.#member.submit("txn", message, this.#currentCaller(), (outcome) => {
+        if (isOutdated(outcome)) submit();
+      });
+    submit();
   }
 
   /** The first key, as far as `more` allows. */
@@ -134,7 +139,7 @@ export class KeyQueue {
   ): Promise<{ readonly kvs: readonly KeyValue[]; readonly revision: number }> {
     const outcome = await this.#step<TxnResponse>((done) => {
       const txn = { kind: "txn", compare: [], success: [request], failure: [] } as const;
-      this.#member.readTxn(txn, { serializable: false, caller: this.#caller }, done);
+      this.#member.readTxn(txn, { serializable: false, caller: this.#currentCaller() }, done);
     });
     const [range] = outcome.responses;
     return { kvs: range.kind === "range" ? range.kvs : [], revision: outcome.revision };
@@ -149,11 +154,13 @@ export class KeyQueue {
     isEnough: (notice: Extract<WatchNotice, { readonly kind: "events" }>) => boolean,
   ): Promise<boolean> {
     return this.#step<{ readonly kind: "heard"; readonly isWhole: boolean }>((done) => {
-      const watcher = this.#member.watch(request, this.#caller, (notice) => {
-        if (notice.kind === "progress") return true;
-        if (notice.kind === "events" && !isEnough(notice)) return true;
+      const watcher = this.#member.watch(request, this.#currentCaller(), (notice) => {
         if (notice.kind === "cancelled") done({ kind: "stopped" });
-        else done({ kind: "heard", isWhole: notice.kind === "events" });
+        if (notice.kind === "compacted") done({ kind: "heard", isWhole: false });
+        if (notice.kind !== "events") return true;
+        const refused = this.#member.checkWatch(request, this.#currentCaller());
+        if (refused !== null) done(refused);
+        else if (isEnough(notice)) done({ kind: "heard", isWhole: true });
         return true;
       });
       if ("kind" in watcher) return done(watcher);
@@ -168,7 +175,7 @@ export class KeyQueue {
   }
 
   #submit(kind: WireCommand, message: Uint8Array): Promise<ApplyOutcome> {
-    return this.#step((done) => this.#member.submit(kind, message, this.#caller, done));
+    return this.#step((done) => this.#member.submit(kind, message, this.#currentCaller(), done));
   }
 
   /** @param start can return a function that cancels the step */
@@ -183,6 +190,7 @@ export class KeyQueue {
     if (outcome === null) {
       throw new Refusal({ code: GrpcCode.cancelled, message: "context canceled" });
     }
+    if (isOutdated(outcome)) return this.#step(start);
     if (isMemberFailure(outcome)) throw new Refusal(statusOf(outcome));
     return outcome;
   }

@@ -3,6 +3,7 @@
  * requests that are invalid regardless of the data are not proposed.
  * Source: etcdserverpb.KV.
  */
+import { decodeCompaction, encodeCompaction } from "../../mvcc/admin_codec.ts";
 import { ConditionalWriteReader } from "../../mvcc/conditional_write_reader.ts";
 import { releaseParts } from "../../mvcc/part_pool.ts";
 import { checkTxn, isWrite, someOp } from "../../mvcc/request_check.ts";
@@ -11,8 +12,7 @@ import type { RequestOp, TxnRequest } from "../../mvcc/types.ts";
 import type { UnaryCall } from "../../base/grpc/unary_call.ts";
 import type { Method } from "../../base/grpc/server.ts";
 import type { ServiceContext } from "./context.ts";
-import { isMemberFailure } from "./errors.ts";
-import type { MemberFailure } from "./member_api.ts";
+import { isMemberFailure, isOutdated } from "./errors.ts";
 import { openRangeStream } from "./range_stream.ts";
 
 /** @returns the service's methods by path */
@@ -35,11 +35,7 @@ export function kvMethods(context: ServiceContext): [string, Method][] {
     }],
     [`${service}Compact`, {
       kind: "unary",
-      run: (message, call) =>
-        context.asAdmin(
-          call,
-          (caller) => context.submit(call, { kind: "compaction", message, caller }),
-        ),
+      run: (message, call) => compact(context, message, call),
     }],
   ];
 }
@@ -76,9 +72,19 @@ function txn(context: ServiceContext, message: Uint8Array, call: UnaryCall): voi
   });
 }
 
-/** True if users or roles changed while a read waited, so that its caller must be identified again. */
-function isOutdated(failure: MemberFailure): boolean {
-  return failure.kind === "auth" && failure.reason === "authOldRevision";
+/** With `physical`, the response waits until this member has freed the history. */
+function compact(context: ServiceContext, message: Uint8Array, call: UnaryCall): void {
+  const { member } = context;
+  context.asAdmin(call, (caller) => {
+    const request = decodeCompaction(message);
+    if ("kind" in request || !request.physical) {
+      return context.submit(call, { kind: "compaction", message, caller });
+    }
+    member.submit("compaction", encodeCompaction(request), caller, (outcome) => {
+      if (isMemberFailure(outcome)) context.fail(call, outcome);
+      else void context.replyWith(call, member.finishCompaction());
+    });
+  });
 }
 
 const isLinearizable = (op: RequestOp): boolean => op.kind === "range" && !op.serializable;

@@ -8,7 +8,7 @@ import type { UnaryCall } from "../../base/grpc/unary_call.ts";
 import type { Method, StreamingCall } from "../../base/grpc/server.ts";
 import { asUser } from "./access.ts";
 import type { ServiceContext } from "./context.ts";
-import { isMemberFailure } from "./errors.ts";
+import { isMemberFailure, isOutdated } from "./errors.ts";
 
 /** @returns the service's methods by path */
 export function leaseMethods(context: ServiceContext): [string, Method][] {
@@ -111,8 +111,11 @@ function timeToLive(context: ServiceContext, message: Uint8Array, call: UnaryCal
 }
 
 function leases(context: ServiceContext, call: UnaryCall): void {
-  asUser(context, call, (caller) => {
-    void context.replyWith(call, context.member.leases(caller), (writer, list) => {
+  asUser(context, call, async (caller) => {
+    const list = await context.member.leases(caller);
+    if (isOutdated(list)) return leases(context, call);
+    if (isMemberFailure(list)) return context.fail(call, list);
+    context.reply(call, (writer) => {
       for (const id of list.ids) {
         const start = writer.beginMessage(2);
         writer.bigField(1, id);

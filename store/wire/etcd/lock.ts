@@ -24,7 +24,7 @@ export function lockMethods(context: ServiceContext): [string, Method][] {
       open: (call) =>
         respondOnce(context, call, async (message, caller) => {
           const { name, lease } = decodeLeniently<LockRequest>("LockRequest", message);
-          const queue = new KeyQueue(context.member, caller, call);
+          const queue = new KeyQueue(context, caller, call);
           const { place } = await queue.enter(name, lease);
           await queue.waitForTurn(name, place);
           const { kvs, revision } = await queue.read({ kind: "range", key: place.key });

@@ -31,8 +31,9 @@ export function maintenanceMethods(context: ServiceContext): [string, Method][] 
     [`${service}Status`, unary((_, call) => asUser(context, call, () => status(context, call)))],
     [
       `${service}Defragment`,
+      // A compaction also frees the segments that it empties, so nothing else is left to do.
       unary((_, call) =>
-        context.asAdmin(call, () => void context.replyWith(call, member.defragment()))
+        context.asAdmin(call, () => void context.replyWith(call, member.finishCompaction()))
       ),
     ],
     [

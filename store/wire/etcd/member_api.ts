@@ -158,6 +158,8 @@ export interface MemberApi {
   readonly isLearner: boolean;
   /** False until the member has applied all that was acknowledged before its start. */
   readonly isServing: boolean;
+  /** True if the member has stopped, or has applied its own removal. */
+  readonly isLeaving: boolean;
   /** False while clients should use other members: until `isServing`, or with a full disk. */
   readonly isAvailable: boolean;
   whenAvailabilityChanges(onChange: () => void): void;
@@ -226,7 +228,7 @@ export interface MemberApi {
     onNotice: NoticeListener,
   ): Watcher | StoreFailure;
   /** @returns a failure if the caller lacks permission to read the range of a watch */
-  checkWatch(request: WatchRequest, caller: Identity): StoreFailure | null;
+  checkWatch(request: WatchRequest, caller: Identity | null): StoreFailure | null;
 
   /** An ID for a lease that is requested without one; not 0. */
   newLeaseId(): bigint;
@@ -257,7 +259,8 @@ export interface MemberApi {
   readCounters(): MemberCounters;
   /** Active alarms, without going through the log. */
   alarms(): readonly AlarmMember[];
-  defragment(): Promise<{ readonly kind: "done" } | MemberFailure>;
+  /** Resolves when this member has freed the history of all compactions that it has applied. */
+  finishCompaction(): Promise<{ readonly kind: "done" } | MemberFailure>;
   /** `revision` 0 = the current one. */
   hashKv(revision: number): Promise<HashResult | MemberFailure>;
   /** A hash of all stored data, at all revisions. */

@@ -31,8 +31,24 @@ const json = (value: unknown, status = 200): PlainResponse => ({
   body: JSON.stringify(value),
 });
 
+type Check = (member: MemberApi) => boolean | Promise<boolean>;
+
+const hasNoProblem: Check = (member) => !member.status().problem;
+
+/** Each check also has a path of its own, such as /readyz/non_learner. */
+const CHECKS: ReadonlyMap<string, Check> = new Map<string, Check>([
+  ["/livez/serializable_read", hasNoProblem],
+  [
+    "/readyz/data_corruption",
+    (member) => member.alarms().every(({ alarm }) => alarm !== "corrupt"),
+  ],
+  ["/readyz/serializable_read", hasNoProblem],
+  ["/readyz/linearizable_read", async (member) => !(await readIndexFails(member))],
+  ["/readyz/non_learner", (member) => !member.status().isLearner],
+]);
+
 /** The endpoints of a listener that serves only metrics and health. */
-const METRICS_PATHS = ["/metrics", "/health", "/livez", "/readyz"];
+const METRICS_PATHS = ["/metrics", "/health", "/livez", "/readyz", ...CHECKS.keys()];
 
 /** @returns the handler of ports that are for scrapers and probes alone */
 export function metricsHandler(member: MemberApi, options: PlainHttpOptions): HttpHandler {
@@ -87,7 +103,7 @@ function responseTo(
         body: memberMetrics(member) + (options.processMetrics?.() ?? ""),
       };
     default:
-      return NOT_FOUND;
+      return CHECKS.has(path) ? check(member, path, query) : NOT_FOUND;
   }
 }
 
@@ -109,26 +125,20 @@ async function health(member: MemberApi, query: URLSearchParams): Promise<PlainR
   return json({ health: "true", reason: "" });
 }
 
+/** Runs the check of a path, or those below it that `?exclude=` does not name. */
 async function check(
   member: MemberApi,
-  path: "/readyz" | "/livez",
+  path: string,
   query: URLSearchParams,
 ): Promise<PlainResponse> {
   const excluded = new Set(query.getAll("exclude"));
-  const corrupt = member.alarms().some(({ alarm }) => alarm === "corrupt");
-  const checks: [string, () => boolean | Promise<boolean>][] = path === "/livez"
-    ? [["serializable_read", () => !member.status().problem]]
-    : [
-      ["data_corruption", () => !corrupt],
-      ["serializable_read", () => !member.status().problem],
-      ["linearizable_read", async () => !(await readIndexFails(member))],
-      ["non_learner", () => !member.status().isLearner],
-    ];
   const lines: string[] = [];
   let ok = true;
-  for (const [name, passes] of checks) {
-    if (excluded.has(name)) continue;
-    const passed = await passes();
+  for (const [ownPath, passes] of CHECKS) {
+    const [, probe, name] = ownPath.split("/");
+    const isSelected = path === ownPath || (path === `/${probe}` && !excluded.has(name));
+    if (!isSelected) continue;
+    const passed = await passes(member);
     ok &&= passed;
     lines.push(passed ? `[+]${name} ok` : `[-]${name} failed`);
   }

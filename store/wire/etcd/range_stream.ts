@@ -12,6 +12,7 @@ import type { RangeRequest } from "../../mvcc/types.ts";
 import type { StreamingCall } from "../../base/grpc/server.ts";
 import { GrpcCode } from "../../base/grpc/status.ts";
 import type { ServiceContext } from "./context.ts";
+import { isOutdated } from "./errors.ts";
 
 /** As in etcd, the first chunk is small, so that the client can begin, and the next ones double. */
 const FIRST_CHUNK_KEYS = 10;
@@ -42,7 +43,10 @@ async function sendRange(
   caller: Identity | null,
 ): Promise<void> {
   const cursor = await context.member.openRange(request, caller);
-  if ("kind" in cursor) return context.fail(call, cursor);
+  if ("kind" in cursor) {
+    if (!isOutdated(cursor)) return context.fail(call, cursor);
+    return sendRange(context, call, request, context.currentCaller(call, caller));
+  }
   const maxBytes = Math.min(MAX_CHUNK_BYTES, context.options.maxRequestBytes);
   const slices = context.member.slices();
   let keysLeft = request.limit || Infinity;

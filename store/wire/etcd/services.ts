@@ -82,7 +82,7 @@ class LeaderStreams {
     for (const call of calls) {
       if (call.over) continue;
       call.onCancel();
-      call.fail(statusOf({ kind: "noLeader" }));
+      this.#context.failWithoutLeader(call);
     }
   }
 }

@@ -243,6 +243,10 @@ Deno.test("streams end when the leader is lost, for clients that require one", a
   bench.watch(note("late"));
   await settle();
   assert.equal(ends.at(-1), "late 14 etcdserver: no leader");
+  bench.member.isLeaving = true;
+  bench.watch(note("removed"));
+  await settle();
+  assert.equal(ends.at(-1), "removed 14 etcdserver: server stopped");
 });
 
 Deno.test("Watch: created first, then events; ids, filters, previous values, cancel", async () => {

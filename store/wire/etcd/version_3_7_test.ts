@@ -1,10 +1,11 @@
 /** Tests of what etcd 3.7 added, on a real member behind a socket. */
 import assert from "node:assert/strict";
 import fc from "fast-check";
+import { memberTest } from "../../../tests/support/served_member.ts";
 import { untilPasses } from "../../../tests/until.ts";
 import { openRemoteStore } from "../../client.ts";
 import { decodeChunk } from "../../client/range_stream.ts";
-import { denoDeps, openServedStore } from "../../mod.ts";
+import { denoDeps } from "../../mod.ts";
 import type { RangeRequest, RangeResponse, Store } from "../../mod.ts";
 import {
   encodeName,
@@ -13,7 +14,7 @@ import {
 } from "../../../tests/support/mvcc/auth_requests.ts";
 import { ProtoReader, ProtoWriter } from "../../base/protobuf.ts";
 import { encodeRange } from "../../mvcc/request_codec.ts";
-import { GrpcChannel } from "../../base/grpc/client.ts";
+import type { GrpcChannel } from "../../base/grpc/client.ts";
 import { GrpcCode, type GrpcStatus } from "../../base/grpc/status.ts";
 import { decodeToken } from "./decode.ts";
 
@@ -21,33 +22,6 @@ const deps = { ...denoDeps(), log: () => {} };
 const bytes = (text: string) => new TextEncoder().encode(text);
 const keyOf = (n: number) => bytes(`k${String(n).padStart(5, "0")}`);
 const ALL: RangeRequest = { kind: "range", key: bytes("k"), rangeEnd: bytes("l") };
-
-interface Served {
-  readonly local: Store;
-  readonly remote: Store;
-  readonly channel: GrpcChannel;
-  readonly address: string;
-}
-
-function memberTest(name: string, run: (served: Served) => Promise<void>): void {
-  Deno.test({ name, sanitizeOps: false, sanitizeResources: false }, async () => {
-    const dataDirectory = await Deno.makeTempDir();
-    const { store, ports } = await openServedStore({ dataDirectory }, ["http://127.0.0.1:0"], deps);
-    const address = `127.0.0.1:${ports[0]}`;
-    const { now, after } = deps.timer;
-    const channel = await GrpcChannel.connect({ address, now, after, connectTimeoutMillis: 60e3 });
-    const config = { endpoints: [address], requestTimeoutMillis: 60e3 };
-    const remote = await openRemoteStore(config, deps) as Store;
-    try {
-      await run({ local: store, remote, channel, address });
-    } finally {
-      channel.close();
-      await remote.close();
-      await store.close();
-      await Deno.remove(dataDirectory, { recursive: true });
-    }
-  });
-}
 
 async function fill(store: Store, count: number, valueBytes = 8): Promise<void> {
   const value = new Uint8Array(valueBytes).fill(7);
@@ -216,6 +190,7 @@ memberTest("RangeStream rejects sort orders and filters; the client still uses i
   const cases: [Partial<RangeRequest>, GrpcCode, RegExp][] = [
     [{ sortOrder: "descend" }, GrpcCode.unimplemented, /custom sort orders/],
     [{ sortOrder: "ascend", sortTarget: "value" }, GrpcCode.unimplemented, /custom sort orders/],
+    [{ sortTarget: "value" }, GrpcCode.unimplemented, /custom sort orders/],
     [{ minModRevision: 2 }, GrpcCode.unimplemented, /revision filters/],
     [{ key: new Uint8Array(0) }, GrpcCode.invalidArgument, /key is not provided/],
     [{ revision: 99 }, GrpcCode.outOfRange, /future revision/],
