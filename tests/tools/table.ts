@@ -192,6 +192,7 @@ export const TOOLS = {
   "redis": unpacked("machine", REDIS, "usr/bin/redis-server"),
   // The oldest version that package.json names.
   "node-18": unpacked("machine", conda("node-18", "nodejs=18.3.0"), "bin/node"),
+  "node-newest": unpacked("machine", conda("node-newest", "nodejs=26.10.0"), "bin/node"),
   "npm": system("machine", "npm", onPath("npm") ?? "/usr/bin/npm"),
 
   "kernel": unpacked("soak", KERNEL, "boot"),
