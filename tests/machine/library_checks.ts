@@ -1,4 +1,4 @@
-/** Uses the libraries of an installed package in Deno, and in the oldest Node that it names. */
+/** Uses the libraries of an installed package in Deno, and in the oldest and the newest Node. */
 import assert from "node:assert/strict";
 import { join } from "node:path";
 import { freePort } from "../free_port.ts";
@@ -7,7 +7,7 @@ import { HOLLOW, startCluster, type StartWay } from "../system/cluster.ts";
 import { requireTool } from "../system/tools.ts";
 import { CLIENT_AT_SIZE, CLIENT_AT_SIZE_OUTPUT } from "./client_at_size.ts";
 
-/** All baselines on gangs, and the kernels for many nodes: code with newer standard functions. */
+/** All baselines on gangs, and the kernels for 5,000 nodes: code with newer standard functions. */
 const POLICIES = `
 import * as it from "@balsa/balsa/scheduler";
 const amounts = (cpuMilli) => ({ ...it.EMPTY_SPEC.requests, cpuMilli });
@@ -34,7 +34,12 @@ for (const { name, create } of it.BASELINES) {
 }
 const large = schedulerOf({}, 200);
 for (const cpu of [1000, 2000, 9000]) large.setPending(podOf(large, "p" + cpu, cpu), "default-scheduler", 0);
-console.log(large.plan(0, 9).map((action) => action.nodeName).join());`;
+console.log(large.plan(0, 9).map((action) => action.nodeName).join());
+const full = schedulerOf({ ties: "first" }, 5000);
+for (let at = 0; at < 15000; at++) full.setPending(podOf(full, "p" + at, 1000), "default-scheduler", 0);
+const placed = [];
+for (let actions; (actions = full.plan(0, 500)).length > 0;) placed.push(...actions.map((it) => it.nodeName));
+console.log("placed", placed.length, "on", new Set(placed).size);`;
 
 /** A kubeconfig with an exec plugin, one whose plugin is missing, and a missing kubeconfig. */
 const PLUGINS = `
@@ -63,7 +68,10 @@ export async function checkLibraries(
     join(directory, "package.json"),
     '{"dependencies":{"@balsa/balsa":"*"}}',
   );
-  const [node, deno] = [[requireTool("node-18")], [Deno.execPath(), "run", "-A"]];
+  const oldestNode = [requireTool("node-18")];
+  const nodes = [oldestNode, [requireTool("node-newest")]];
+  const deno = [Deno.execPath(), "run", "-A"];
+  const runtimes = [...nodes, deno];
   const execute = async ([program, ...args]: string[], code: string, env = {}) => {
     await Deno.writeTextFile(join(directory, "program.mjs"), code);
     const { stdout, stderr } = await new Deno.Command(program, {
@@ -82,37 +90,43 @@ export async function checkLibraries(
   const checkExample = async (runtime: string[], code: string, env = {}) =>
     assert.equal(await execute(runtime, code, env), /; \/\/ (.*)/.exec(code)![1]);
 
-  await t.step("the tested Node is the oldest that the package names", async () => {
+  await t.step("the oldest tested Node is the one that the package names", async () => {
     const { engines } = JSON.parse(
       await Deno.readTextFile(join(modules, "@balsa/balsa/package.json")),
     );
-    assert.equal(`>=${await execute(node, "console.log(process.versions.node)")}`, engines.node);
+    const version = await execute(oldestNode, "console.log(process.versions.node)");
+    assert.equal(`>=${version}`, engines.node);
   });
   await t.step("the scheduler decides the same in Node and in Deno", async () => {
-    for (const runtime of [node, deno]) await checkExample(runtime, scheduler);
+    for (const runtime of runtimes) await checkExample(runtime, scheduler);
     const expected = await execute(deno, POLICIES);
     assert.match(expected, /^srtf +evict/m);
-    assert.equal(await execute(node, POLICIES), expected);
+    assert.match(expected, /^placed 15000 on 5000$/m);
+    for (const node of nodes) assert.equal(await execute(node, POLICIES), expected);
   });
   await t.step("the client reads kubeconfigs, writes and watches in Node and in Deno", async () => {
     const dataDir = join(directory, "cluster");
     const cluster = await startCluster({ dataDir, port: freePort(), flags: HOLLOW, way });
     try {
       const env = { KUBECONFIG: cluster.kubeconfig };
-      for (const runtime of [node, deno]) {
+      for (const runtime of runtimes) {
         await checkExample(runtime, client, env);
         assert.equal(await execute(runtime, CLIENT_AT_SIZE, env), CLIENT_AT_SIZE_OUTPUT);
       }
     } finally {
       await cluster.stop();
     }
-    assert.match(
-      await execute(node, PLUGINS),
-      /^Bearer t\n.* is not installed\nno kubeconfig at none/,
-    );
+    for (const node of nodes) {
+      assert.match(
+        await execute(node, PLUGINS),
+        /^Bearer t\n.* is not installed\nno kubeconfig at none/,
+      );
+    }
   });
   await t.step("the store works in Deno, and in Node reports that it needs Deno", async () => {
     await checkExample(deno, store);
-    assert.match(await execute(node, store), /^Error: @balsa\/balsa\/store needs Deno/m);
+    for (const node of nodes) {
+      assert.match(await execute(node, store), /^Error: @balsa\/balsa\/store needs Deno/m);
+    }
   });
 }

@@ -52,6 +52,7 @@ const NEEDS = [
   "npm",
   "git",
   "node-18",
+  "node-newest",
   "root",
   "curl",
   "kubectl-1.36",
