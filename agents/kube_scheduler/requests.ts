@@ -1,18 +1,22 @@
 /**
- * A pod's resource requests: the sum of its containers, the maximum of its init containers,
- * sidecars in both, plus the overhead; during a resize, the maximum of requested, allocated and
- * actual resources. Ignores invalid quantities, which validation rejects.
- * Source: Kubernetes v1.36 component-helpers resource.PodRequests.
+ * The requests of a pod and the resources of a node, as numbers. Ignores invalid quantities, which
+ * validation rejects.
  */
-import { findCondition } from "../api/conditions.ts";
 import { equalJson } from "../api/json_values.ts";
+import {
+  addUpPod,
+  type Arithmetic,
+  type Counting,
+  isResizeInfeasible,
+  reportsSize,
+} from "../api/kinds/pod/totals.ts";
 import { milliOf, unitsOf } from "../api/quantity.ts";
 import { DEFAULT_CPU_MILLI, DEFAULT_MEMORY_BYTES } from "../../scheduler/mod.ts";
 import type { Resources, ScalarAmount } from "../../scheduler/mod.ts";
-import type { Container, ContainerStatus, Pod, Quantities } from "../api/types.ts";
+import type { ContainerStatus, Pod, Quantities } from "../api/types.ts";
 
 /** Resource name -> millicores for cpu, base units for the rest. */
-type Amounts = Map<string, number>;
+type Amounts = ReadonlyMap<string, number>;
 
 /** Larger than the capacity of any node: 4 PiB, or as many cores. */
 const MAX_AMOUNT = 2 ** 52;
@@ -37,57 +41,33 @@ function bounded(amount: number): number {
 }
 
 function toAmounts(quantities: Quantities | undefined): Amounts {
-  const amounts: Amounts = new Map();
+  const amounts = new Map<string, number>();
   for (const name in quantities) amounts.set(name, amountOf(name, quantities[name]));
   return amounts;
 }
 
-function add(to: Amounts, from: Amounts): void {
-  for (const [name, amount] of from) to.set(name, (to.get(name) ?? 0) + amount);
-}
-
-function raise(to: Amounts, from: Amounts): void {
-  for (const [name, amount] of from) {
-    const have = to.get(name);
-    if (have === undefined || amount > have) to.set(name, amount);
-  }
-}
-
-function isResizeInfeasible(pod: Pod): boolean {
-  return findCondition(pod.status?.conditions, "PodResizePending")?.reason === "Infeasible";
-}
-
-/**
- * The maximum of requested, actual and allocated resources; an infeasible request isn't counted.
- */
-function effective(
-  pod: Pod,
-  specified: Quantities | undefined,
-  used: Quantities | undefined,
-  allocated: Quantities | undefined,
-): Amounts {
-  const amounts = isResizeInfeasible(pod) ? new Map<string, number>() : toAmounts(specified);
-  raise(amounts, toAmounts(used));
-  raise(amounts, toAmounts(allocated));
-  return amounts;
-}
+const NUMBERS: Arithmetic<number> = {
+  read: amountOf,
+  add: (left, right) => left + right,
+  isLess: (left, right) => left < right,
+  isZero: (amount) => amount === 0,
+};
+const REQUESTS: Counting<number> = { field: "requests", arithmetic: NUMBERS };
+const NONZERO_REQUESTS: Counting<number> = {
+  ...REQUESTS,
+  defaults: { cpu: `${DEFAULT_CPU_MILLI}m`, memory: DEFAULT_MEMORY_BYTES },
+};
 
 /** True if the statuses of two pods have the same effect on their requests. */
 export function useTheSame(a: Pod, b: Pod): boolean {
-  if (a.status === b.status || !reportsUse(a) && !reportsUse(b)) return true;
-  const first = a.status, second = b.status;
+  const first = a.status;
+  const second = b.status;
+  if (first === second) return true;
+  if (isResizeInfeasible(first) !== isResizeInfeasible(second)) return false;
+  if (!reportsSize(first) && !reportsSize(second)) return true;
   return haveSameResources(first, second) &&
     sameUses(first?.containerStatuses, second?.containerStatuses) &&
-    sameUses(first?.initContainerStatuses, second?.initContainerStatuses) &&
-    isResizeInfeasible(a) === isResizeInfeasible(b);
-}
-
-const hasResources = (status: { readonly resources?: unknown } | undefined) =>
-  status?.resources !== undefined;
-
-function reportsUse({ status }: Pod): boolean {
-  return hasResources(status) || status?.containerStatuses?.some(hasResources) === true ||
-    status?.initContainerStatuses?.some(hasResources) === true;
+    sameUses(first?.initContainerStatuses, second?.initContainerStatuses);
 }
 
 type Use = Partial<Record<"resources" | "allocatedResources", unknown>> | undefined;
@@ -104,74 +84,6 @@ function sameUses(a?: readonly ContainerStatus[], b?: readonly ContainerStatus[]
     if (a![at].name !== b![at].name || !haveSameResources(a![at], b![at])) return false;
   }
   return true;
-}
-
-function isSidecar(container: Container): boolean {
-  return container.restartPolicy === "Always";
-}
-
-/** Amounts for a container without a request. */
-type Defaults = ReadonlyMap<string, number>;
-const NONE: Defaults = new Map();
-const NONZERO: Defaults = new Map([["cpu", DEFAULT_CPU_MILLI], ["memory", DEFAULT_MEMORY_BYTES]]);
-
-function sumContainers(pod: Pod, defaults: Defaults): Amounts {
-  const { containers, initContainers = [] } = pod.spec;
-  const statuses = new Map<string, ContainerStatus>();
-  for (const status of pod.status?.containerStatuses ?? []) statuses.set(status.name, status);
-  for (const status of pod.status?.initContainerStatuses ?? []) statuses.set(status.name, status);
-
-  const amountsOf = (container: Container, resizable: boolean): Amounts => {
-    const status = resizable ? statuses.get(container.name) : undefined;
-    const specified = container.resources?.requests;
-    const amounts = status?.resources === undefined
-      ? toAmounts(specified)
-      : effective(pod, specified, status.resources.requests, status.allocatedResources);
-    for (const [name, amount] of defaults) if (!amounts.has(name)) amounts.set(name, amount);
-    return amounts;
-  };
-
-  const total: Amounts = new Map();
-  for (const container of containers) add(total, amountsOf(container, true));
-  const sidecars: Amounts = new Map();
-  const starting: Amounts = new Map();
-  for (const container of initContainers) {
-    const sidecar = isSidecar(container);
-    const amounts = amountsOf(container, sidecar);
-    if (sidecar) {
-      add(total, amounts);
-      add(sidecars, amounts);
-      raise(starting, sidecars);
-    } else {
-      add(amounts, sidecars);
-      raise(starting, amounts);
-    }
-  }
-  raise(total, starting);
-  return total;
-}
-
-function isPodLevel(name: string): boolean {
-  return name === "cpu" || name === "memory" || name.startsWith("hugepages-");
-}
-
-function applyPodLevel(pod: Pod, total: Amounts): void {
-  const specified = pod.spec.resources?.requests;
-  if (specified === undefined) return;
-  const used = pod.status?.resources;
-  const amounts = used === undefined
-    ? toAmounts(specified)
-    : effective(pod, specified, used.requests, pod.status?.allocatedResources);
-  for (const name of Object.keys(specified)) {
-    if (isPodLevel(name)) total.set(name, amounts.get(name) ?? 0);
-  }
-}
-
-function amountsOfPod(pod: Pod, defaults: Defaults): Amounts {
-  const total = sumContainers(pod, defaults);
-  applyPodLevel(pod, total);
-  add(total, toAmounts(pod.spec.overhead));
-  return total;
 }
 
 const NATIVE = new Set(["cpu", "memory", "ephemeral-storage", "pods", "storage"]);
@@ -195,14 +107,14 @@ function toResources(amounts: Amounts): Resources {
 
 /** @returns the requests of the pod. */
 export function podRequests(pod: Pod): Resources {
-  return toResources(amountsOfPod(pod, NONE));
+  return toResources(addUpPod(pod, REQUESTS));
 }
 
 /** @returns cpu and memory requests with defaults for containers without one; scores use these. */
 export function nonzeroRequests(
   pod: Pod,
 ): { readonly cpuMilli: number; readonly memoryBytes: number } {
-  const amounts = amountsOfPod(pod, NONZERO);
+  const amounts = addUpPod(pod, NONZERO_REQUESTS);
   return { cpuMilli: amounts.get("cpu") ?? 0, memoryBytes: amounts.get("memory") ?? 0 };
 }
 

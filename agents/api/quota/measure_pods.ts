@@ -1,13 +1,12 @@
 /**
  * Quota usage of a pod: its count, requests and limits. Pods that have ended use nothing.
- * Source: pkg/quota/v1/evaluator/core/pods.go (v1.36). Terminated pods are not charged.
+ * Source: pkg/quota/v1/evaluator/core/pods.go (v1.37). Terminated pods are not charged.
  */
 import { isTerminalPhase } from "../conditions.ts";
 import { qosClassOf } from "../kinds/pod/qos.ts";
 import { podTotalWithOverhead } from "../kinds/pod/totals.ts";
 import type { KubeObject } from "../meta.ts";
-import { compareQuantities } from "../quantity.ts";
-import type { PodSpec } from "../schema/generated/core_v1.ts";
+import type { PodSpec, PodStatus } from "../schema/generated/core_v1.ts";
 import { parseMillis } from "../time.ts";
 import type { QuotaAmounts } from "./amounts.ts";
 import type { Measure } from "./contract.ts";
@@ -44,13 +43,10 @@ export const POD_MEASURE: Measure = {
     NAMES.has(name) || /^(requests\.)?hugepages-/.test(name) || isExtendedRequest(name),
   usage: (pod, nowMillis) => {
     if (!isAlive(pod, nowMillis)) return { "count/pods": "1" };
-    const spec = withGivenResources(pod);
-    const requests = podTotalWithOverhead(spec, "requests");
-    return {
-      "count/pods": "1",
-      pods: "1",
-      ...namesFor(requests, podTotalWithOverhead(spec, "limits")),
-    };
+    const status = countedStatus(pod);
+    const requests = podTotalWithOverhead(pod.spec, "requests", status);
+    const limits = podTotalWithOverhead(pod.spec, "limits", status);
+    return { "count/pods": "1", pods: "1", ...namesFor(requests, limits) };
   },
   isInScope,
   missing: ({ spec = {} }, names) => {
@@ -99,35 +95,17 @@ function isAlive({ metadata, status }: KubeObject, nowMillis: number): boolean {
   return nowMillis <= parseMillis(deletionTimestamp) + Number(deletionGracePeriodSeconds) * 1000;
 }
 
-/** During a resize, the larger of the allocated and the requested resources counts. */
-function withGivenResources({ spec, status }: KubeObject): PodSpec {
-  const statuses: readonly Spec[] = status?.containerStatuses ?? [];
-  if (!statuses.some((one) => one.resources ?? one.allocatedResources)) return spec as PodSpec;
-  const containers = spec.containers.map((container: Spec) => {
-    const given = statuses.find((one) => one.name === container.name);
-    if (given === undefined) return container;
-    const resources = {
-      requests: most([
-        container.resources?.requests,
-        given.resources?.requests,
-        given.allocatedResources,
-      ]),
-      limits: most([container.resources?.limits, given.resources?.limits]),
-    };
-    return { ...container, resources };
-  });
-  return { ...spec, containers } as PodSpec;
-}
-
-function most(all: readonly (QuotaAmounts | undefined)[]): QuotaAmounts {
-  const highest: Record<string, string> = {};
-  for (const amounts of all) {
-    for (const [name, amount] of Object.entries(amounts ?? {})) {
-      const known = highest[name];
-      if (known === undefined || compareQuantities(known, amount) < 0) highest[name] = amount;
-    }
-  }
-  return highest;
+/**
+ * As in upstream, a quota reads only the statuses of containers, not the pod's own resources. A
+ * condition about an earlier spec is omitted: after an infeasible resize, the next one would be free.
+ */
+function countedStatus({ metadata, status }: KubeObject): PodStatus {
+  const { conditions, containerStatuses, initContainerStatuses }: PodStatus = status ?? {};
+  const generation = Number(metadata.generation ?? 0);
+  const current = conditions?.filter(({ observedGeneration }) =>
+    Number(observedGeneration ?? generation) >= generation
+  );
+  return { conditions: current, containerStatuses, initContainerStatuses };
 }
 
 function isTerminating({ spec }: KubeObject): boolean {
