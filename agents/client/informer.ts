@@ -9,7 +9,13 @@ import type { KubeObject, WatchEvent } from "../api/meta.ts";
 import type { Resource } from "../api/resource.ts";
 import { apiVersionOf } from "../api/resource_names.ts";
 import { isStandardKind } from "../api/schema/fields.ts";
-import { ApiError, internalError, serviceUnavailable, type Status } from "../api/status.ts";
+import {
+  ApiError,
+  internalError,
+  serviceUnavailable,
+  type Status,
+  unknownPath,
+} from "../api/status.ts";
 import { type Client, REMOTE } from "./client.ts";
 import { type Cancel, type Clock, sleep } from "../machine/clock.ts";
 import {
@@ -19,6 +25,8 @@ import {
   objectKey,
   ObjectStore,
 } from "./lister.ts";
+import { isUnserved } from "./is_unserved.ts";
+import { logWatchFailure } from "./watch_log.ts";
 import { runAs } from "../machine/turns/current_work.ts";
 
 export type Change<T extends KubeObject = KubeObject> =
@@ -55,14 +63,15 @@ export interface InformerOptions<T extends KubeObject = KubeObject> {
   readonly watchList?: boolean;
   /** Maximum objects per page of a list; 0 = as the client decides, the default. */
   readonly pageSize?: number;
-  /** Called for each failed list or watch; the informer retries by itself. */
+  /**
+   * Called for each failed list or watch; the informer retries by itself. A resource that the server
+   * lacks is reported once, with 404. Default in Balsa's components: a warning in the log.
+   */
   readonly onFailure?: (error: ApiError) => void;
 }
 
 const FIRST_BACKOFF_MILLIS = 800;
 const LONGEST_BACKOFF_MILLIS = 30_000;
-/** Number of failures until a resource counts as not served; a new one can need a moment. */
-const ABSENT_AFTER = 1;
 /** A watch that ends sooner than this without an event counts as failed. */
 const SHORT_WATCH_MILLIS = 1_000;
 const SHORTEST_WATCH_SECONDS = 300;
@@ -89,6 +98,7 @@ export class Informer<T extends KubeObject = KubeObject> {
   #failures = 0;
   /** The server does not serve the resource. The informer retries from time to time. */
   #isAbsent = false;
+  #failure: ApiError | null = null;
   #firstRejectionMillis: number | null = null;
   #rejectedMillis = 0;
   #whenSynced = Promise.withResolvers<void>();
@@ -113,6 +123,11 @@ export class Informer<T extends KubeObject = KubeObject> {
   /** True if the copy has the first complete state, also while the handlers receive it. */
   get hasSynced(): boolean {
     return this.#synced;
+  }
+
+  /** Why the copy does not follow the server; null if it does, or is still loading. */
+  get failure(): ApiError | null {
+    return this.#failure;
   }
 
   /** True if the server has rejected the credentials or the permissions since the last watch. */
@@ -197,20 +212,39 @@ export class Informer<T extends KubeObject = KubeObject> {
           this.#mustList = true;
           continue;
         }
-        if (!this.#isAbsent) this.#options.onFailure?.(error);
         if (isExpired(error) || isFromFuture(error)) this.#complete = false;
-        if (error.code === 404 && this.#failures >= ABSENT_AFTER) this.#takeAsAbsent();
+        const isAbsent = await isUnserved(this.#options.client, this.resource, error);
+        if (this.#stopped) return;
+        if (isAbsent) this.#takeAsAbsent();
+        else this.#fail(error);
         await this.#backOff();
       }
     }
   }
 
-  /** An older server, or one without a feature, does not serve the resource: treat it as empty. */
+  #fail(error: ApiError): void {
+    this.#isAbsent = false;
+    if (!isExpired(error)) this.#failure = error;
+    this.#report(error);
+  }
+
+  /** An older server, or one without a feature, does not serve the resource: don't wait for it. */
   #takeAsAbsent(): void {
-    if (this.#synced) return;
+    const wasAbsent = this.#isAbsent;
     this.#isAbsent = true;
+    this.#failure = null;
+    this.#firstRejectionMillis = null;
     this.#synced = true;
     this.#whenSynced.resolve();
+    this.#nextWatch?.resolve();
+    this.#nextWatch = null;
+    if (!wasAbsent) this.#report(notServed(this.resource));
+  }
+
+  #report(error: ApiError): void {
+    const { onFailure } = this.#options;
+    if (onFailure === undefined) logWatchFailure(this.resource, error);
+    else onFailure(error);
   }
 
   async #backOff(): Promise<void> {
@@ -253,6 +287,8 @@ export class Informer<T extends KubeObject = KubeObject> {
         : { sendInitialEvents: true, resourceVersionMatch: "NotOlderThan" }),
     });
     this.#stream = stream;
+    this.#failure = null;
+    this.#isAbsent = false;
     this.#firstRejectionMillis = null;
     this.#nextWatch?.resolve();
     this.#nextWatch = null;
@@ -304,10 +340,10 @@ export class Informer<T extends KubeObject = KubeObject> {
 
   #take(events: readonly WatchEvent<T>[]): void {
     const changes: Change<T>[] = [];
-    let failure: ApiError | undefined;
+    let error: ApiError | undefined;
     for (const event of events) {
       if (event.type === "ERROR") {
-        failure = errorOf(event);
+        error = errorOf(event);
         break;
       }
       if (event.type === "DELETED") {
@@ -320,7 +356,7 @@ export class Informer<T extends KubeObject = KubeObject> {
       this.#resourceVersion = event.object.metadata.resourceVersion ?? this.#resourceVersion;
     }
     this.#notify(changes);
-    if (failure !== undefined) throw failure;
+    if (error !== undefined) throw error;
   }
 
   #put(object: T, changes: Change<T>[]): void {
@@ -347,7 +383,6 @@ export class Informer<T extends KubeObject = KubeObject> {
     this.#resourceVersion = resourceVersion;
     this.#complete = true;
     this.#mustList = false;
-    this.#isAbsent = false;
     this.#synced = true;
     this.#notify(changes);
     this.#whenSynced.resolve();
@@ -367,7 +402,7 @@ export class Informer<T extends KubeObject = KubeObject> {
       } catch (error) {
         // An error in one handler must not keep changes from the others, or end the process.
         const detail = error instanceof Error ? error.stack ?? error.message : String(error);
-        this.#options.onFailure?.(internalError(`a handler of the informer failed: ${detail}`));
+        this.#report(internalError(`a handler of the informer failed: ${detail}`));
       }
     }
   }
@@ -407,6 +442,12 @@ function isFromFuture({ status }: ApiError): boolean {
 function hasSameContents(left: KubeObject, right: KubeObject): boolean {
   return left.metadata.resourceVersion === right.metadata.resourceVersion &&
     equalJson(left, right);
+}
+
+function notServed(resource: Resource): ApiError {
+  const name = `${resource.plural} of ${apiVersionOf(resource)}`;
+  const message = `the API server does not serve ${name}; continuing without them`;
+  return new ApiError({ ...unknownPath().status, message });
 }
 
 function endedEarly(when: string): ApiError {

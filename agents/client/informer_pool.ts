@@ -4,6 +4,9 @@
  */
 import type { KubeObject } from "../api/meta.ts";
 import { apiVersionOf } from "../api/resource_names.ts";
+import { isStandardKind } from "../api/schema/fields.ts";
+import type { ApiError } from "../api/status.ts";
+import { logWatchFailure } from "./watch_log.ts";
 import { Informer, type InformerOptions } from "./informer.ts";
 
 /** One component's use of an informer. */
@@ -45,6 +48,17 @@ export class InformerPool {
       },
     };
   }
+
+  /**
+   * A custom resource does not count, because its definition or webhook belongs to a user.
+   * @returns why an informer of a built-in resource does not follow the server; null if all do
+   */
+  findFailure(): ApiError | null {
+    for (const { informer: { failure, resource } } of this.#shared.values()) {
+      if (failure !== null && isStandardKind(apiVersionOf(resource), resource.kind)) return failure;
+    }
+    return null;
+  }
 }
 
 /** A failure is reported once, by the oldest user that reports any. */
@@ -54,7 +68,8 @@ function create(options: SharedOptions): Shared {
     ...options,
     onFailure(error) {
       const reporter = users.values().find(({ onFailure }) => onFailure !== undefined);
-      reporter?.onFailure?.(error);
+      if (reporter === undefined) logWatchFailure(options.resource, error);
+      else reporter.onFailure?.(error);
     },
   });
   return { informer, users };

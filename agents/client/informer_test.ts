@@ -1,12 +1,13 @@
 /** Tests of informers: resuming, listing again, back-off, watch-list, and the order of handlers. */
 import assert from "node:assert/strict";
 import type { KubeObject } from "../api/meta.ts";
-import { pods } from "../api/resources.ts";
+import { podGroups, pods } from "../api/resources.ts";
 import { tooLargeResourceVersion } from "../api/status.ts";
 import { failure, MemoryApi } from "../../tests/fakes/memory_api.ts";
 import { ManualClock, settle } from "../machine/manual_clock.ts";
 import { type Client, REMOTE } from "./client.ts";
 import { Informer, type InformerOptions } from "./informer.ts";
+import { setWatchLog } from "./watch_log.ts";
 import { WatchPipe } from "./watch_pipe.ts";
 
 const pod = (name: string, nodeName?: string): KubeObject => ({
@@ -255,16 +256,58 @@ Deno.test("informer: a resource that the server lacks has no objects, until it i
   };
   informer.start();
   await settle();
-  assert(!informer.hasSynced);
-  await clock.advance(2_000);
   assert(informer.hasSynced);
   await clock.advance(60_000);
-  assert.equal(failures.length, 2, "reported, but not repeatedly");
+  assert.equal(failures.length, 1, "reported, but not repeatedly");
   isServed = true;
   await client.create(pods, pod("a"));
   await clock.advance(60_000);
   assert.deepEqual(seen, ["add a"]);
   informer.stop();
+});
+
+Deno.test("informer: discovery decides whether a denied resource is absent", async () => {
+  const listing = (name: string) => () => Promise.resolve({ resources: [{ name }] });
+  const failing = (code: number) => () => Promise.reject(failure(code, "NotFound", "discovery"));
+  const cases = [
+    [podGroups, failing(404), true],
+    [podGroups, listing("workloads"), true],
+    [podGroups, listing("podgroups"), false],
+    [podGroups, failing(503), false],
+    [pods, failing(404), false],
+  ] as const;
+  for (const [resource, get, isAbsent] of cases) {
+    const deny = () => Promise.reject(failure(403, "Forbidden", "denied"));
+    const client = { [REMOTE]: true, get, list: deny, watch: deny } as unknown as Client;
+    const { clock, failures, informer } = world({ client, resource });
+    informer.start();
+    await clock.advance(10_000);
+    informer.stop();
+    assert.equal(informer.hasSynced, isAbsent);
+    assert.equal(informer.failure === null, isAbsent);
+    assert.equal(failures.length === 1, isAbsent);
+  }
+});
+
+Deno.test("informer: without onFailure, the process logs each failure", async () => {
+  const { api, clock, informer } = world({ onFailure: undefined });
+  let denials = 3;
+  api.beforeCall = () => {
+    if (denials-- > 0) throw failure(403, "Forbidden", "denied");
+  };
+  const lines: string[] = [];
+  setWatchLog((level, message, fields) => lines.push(`${level} ${message}: ${fields?.reason}`));
+  try {
+    informer.start();
+    await clock.advance(100);
+    assert.equal(informer.failure?.code, 403);
+    await clock.advance(30_000);
+  } finally {
+    informer.stop();
+    setWatchLog(null);
+  }
+  assert.deepEqual(lines, Array(3).fill("warn failed to list or watch pods: denied"));
+  assert.equal(informer.failure, null);
 });
 
 Deno.test("informer: a failing handler is reported, and the others receive the change", async () => {

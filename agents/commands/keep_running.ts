@@ -1,4 +1,5 @@
 /** Runs a command until a signal, or until it fails. */
+import { setWatchLog } from "../client/watch_log.ts";
 import { guardConsole, stderrLog } from "../machine/log.ts";
 import { notifyReady, takeNotifySocket } from "../machine/service_manager.ts";
 import { returnFreedMemory, trimFreedMemory } from "../../store/base/deno/returned_memory.ts";
@@ -21,6 +22,7 @@ export async function keepRunning(
   guardConsole();
   const log = stderrLog("warn");
   startVerbosity(verbosity, (message, fields) => log("warn", message, fields));
+  setWatchLog(log);
   takeNotifySocket();
   const stopReturning = returnFreedMemory();
   const stopWatching = watchMainThread();

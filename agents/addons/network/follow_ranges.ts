@@ -5,6 +5,8 @@ import { endpointSlices, serviceCidrs } from "../../api/resources.ts";
 import { serverSourcesOf } from "../../api/trusted_sources.ts";
 import type { EndpointSlice, ServiceCIDR } from "../../api/types.ts";
 import type { Client } from "../../client/client.ts";
+import type { ApiError } from "../../api/status.ts";
+import { logWatchFailure } from "../../client/watch_log.ts";
 import { Informer } from "../../client/informer.ts";
 import { resourceName } from "../../client/informer_set.ts";
 import type { Clock } from "../../machine/clock.ts";
@@ -27,9 +29,9 @@ export function followRanges(
     const warn = logOnce((reason) =>
       log("warn", `pod network: can't watch ${resourceName(resource)}, so ${effect}`, { reason })
     );
-    const onFailure = ({ code, message }: { code: number; message: string }): void => {
-      if (![403, 404].includes(code)) return;
-      warn(message);
+    const onFailure = (error: ApiError): void => {
+      if (![403, 404].includes(error.code)) return logWatchFailure(resource, error);
+      warn(error.message);
       failed.resolve();
     };
     const informer = new Informer<T>({ client, clock, resource, onFailure, ...more });

@@ -45,11 +45,12 @@ export async function bringUpControllerManager(
     options,
     election: completeElection(election),
     serving,
-    start: async ({ client, clock, log }) => {
+    start: async ({ client, clock, log }, pool) => {
       const others = await addonControllers(cloud, client);
       const manager = runControllerManager({
         client,
         clock,
+        pool,
         config: { ...settings, others, caPem: options.ca, signing: signers },
         log,
         onFailure: (where, failure) => log("warn", where, { failure: failure.message }),

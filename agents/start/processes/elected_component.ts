@@ -5,6 +5,7 @@
 import { leases } from "../../api/resources.ts";
 import type { HealthChecks } from "../../runtime/serving/health.ts";
 import type { HttpsClientOptions } from "../../client/https.ts";
+import { InformerPool } from "../../client/informer_pool.ts";
 import type { ServingFlags } from "../../flags/component_flags.ts";
 import { within } from "../../machine/clock.ts";
 import type { LeaderElectionConfig } from "../../runtime/election/election_config.ts";
@@ -47,8 +48,8 @@ export interface ElectedComponent {
   readonly documents?: (work: () => Work | null) => ComponentEndpoints["documents"];
   /** A second name of the check `informer-sync`, if upstream's component has one. */
   readonly syncCheck?: string;
-  /** Resolves when all its informers have synced. */
-  readonly start: (context: ComponentContext) => Promise<Work>;
+  /** Resolves when all its informers have synced. They must come from the pool, for the probes. */
+  readonly start: (context: ComponentContext, pool: InformerPool) => Promise<Work>;
 }
 
 /** State of a component. */
@@ -57,6 +58,7 @@ interface ComponentState {
   isLost: boolean;
   isStopping: boolean;
   work: Work | null;
+  readonly pool: InformerPool;
 }
 
 /** Errors: rejects with StartupError. */
@@ -82,7 +84,13 @@ async function serveAndElect(
 ): Promise<string> {
   const { election, name, port: defaultPort, serving, start } = component;
   const { client, clock, log, parts, print } = context;
-  const state: ComponentState = { leadership: null, isLost: false, isStopping: false, work: null };
+  const state: ComponentState = {
+    leadership: null,
+    isLost: false,
+    isStopping: false,
+    work: null,
+    pool: new InformerPool(),
+  };
   const endpoints = endpointsOf(component, state);
   const open = await serveComponent(serving, { defaultPort, endpoints, client, log });
   if (open !== null) parts.push({ name: "health", stop: () => open.close() });
@@ -106,7 +114,7 @@ async function serveAndElect(
       });
       print(`became leader: ${name}`);
     }
-    state.work = await start(context);
+    state.work = await start(context, state.pool);
   };
   work().catch((error) => failed.resolve(error instanceof Error ? error : new Error(`${error}`)));
   const stop = async () => {
@@ -130,12 +138,14 @@ function endpointsOf(
   const leaderElection = () => state.isLost ? "leader election lost" : null;
   const lead: HealthChecks = leaderElect ? { leaderElection } : {};
   const isSynced = () => state.work === null ? "handlers are not fully synchronized" : null;
+  const watches = () => state.pool.findFailure()?.message ?? null;
   return {
     health: {
-      healthz: lead,
+      healthz: { ...lead, watches },
       livez: {},
       readyz: {
         ...lead,
+        watches,
         "informer-sync": isSynced,
         ...(syncCheck && { [syncCheck]: isSynced }),
         shutdown: () => state.isStopping ? "process is shutting down" : null,

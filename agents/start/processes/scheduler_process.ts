@@ -65,10 +65,11 @@ export async function bringUpScheduler(
         }),
       "/metrics/resources": () => plainMetricsResponse(work()?.podResources?.() ?? []),
     }),
-    start: ({ client, clock, log }) =>
+    start: ({ client, clock, log }, pool) =>
       runKubeScheduler({
         client,
         clock,
+        pool,
         config: loaded.config,
         document: loaded.document,
         extenders: loaded.extenders,

@@ -1,0 +1,34 @@
+/** Decides whether a request failed because the API server lacks the resource. */
+import type { KubeObject } from "../api/meta.ts";
+import type { Resource } from "../api/resource.ts";
+import { ApiError } from "../api/status.ts";
+import { type Client, REMOTE } from "./client.ts";
+
+interface ResourceList extends KubeObject {
+  readonly resources?: readonly { readonly name: string }[];
+}
+
+/**
+ * Discovery decides, because a server authorizes a request before it routes it: a role without an
+ * unserved resource gets 403.
+ * @param failure of a list or watch
+ * @returns false in doubt
+ */
+export async function isUnserved(
+  client: Client,
+  resource: Resource,
+  failure: ApiError,
+): Promise<boolean> {
+  if (failure.code !== 403 && failure.code !== 404) return false;
+  // Within a process, a 404 comes from the table that discovery would show.
+  if (!(REMOTE in client)) return failure.code === 404;
+  try {
+    // Without a plural and a name, the path is that of the version's document.
+    const { resources } = await client.get<ResourceList>({ ...resource, plural: "" }, { name: "" });
+    return Array.isArray(resources) && !resources.some(({ name }) => name === resource.plural);
+  } catch (error) {
+    if (!(error instanceof ApiError)) throw error;
+    // Every API server has the core group, so that 404 comes from another program.
+    return error.code === 404 && resource.group !== "";
+  }
+}

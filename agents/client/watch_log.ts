@@ -1,0 +1,18 @@
+/** The log of a process for the failures of informers without an `onFailure` of their own. */
+import type { Resource } from "../api/resource.ts";
+import type { ApiError } from "../api/status.ts";
+import type { Log } from "../machine/log.ts";
+
+/** A program that uses the client as a library has none. */
+let processLog: Log | null = null;
+
+export function setWatchLog(log: Log | null): void {
+  processLog = log;
+}
+
+export function logWatchFailure({ group, plural }: Resource, error: ApiError): void {
+  // An expired version is routine: the informer lists again.
+  const level = error.code === 410 ? "debug" : "warn";
+  const name = group === "" ? plural : `${plural}.${group}`;
+  processLog?.(level, `failed to list or watch ${name}`, { reason: error.message });
+}
