@@ -30,15 +30,17 @@ interface DemandClass {
 export interface Taken {
   readonly cpuMilli: number;
   readonly milli: number;
-  /** Bit i: from GPU i. */
-  readonly gpus: number;
+  /** The places of the GPUs from which it takes `milli`. */
+  readonly gpus: readonly number[];
 }
 
-export const NOTHING_TAKEN: Taken = { cpuMilli: 0, milli: 0, gpus: 0 };
+export const NOTHING_TAKEN: Taken = { cpuMilli: 0, milli: 0, gpus: [] };
 
 export class Fragmentation {
   readonly #classes: readonly DemandClass[];
   readonly #byModel = new Map<string, readonly DemandClass[]>();
+  /** The thousandths left of each GPU of the node that is being measured. */
+  #left = new Int32Array(0);
 
   constructor(typicalPods: readonly TypicalPod[]) {
     this.#classes = classesOf(typicalPods);
@@ -57,10 +59,12 @@ export class Fragmentation {
     cpuFreeMilli: number,
     taken: Taken = NOTHING_TAKEN,
   ): number {
+    if (this.#left.length < count) this.#left = new Int32Array(count);
+    const left = this.#left;
+    for (let place = 0; place < count; place++) left[place] = free[at + place];
+    for (let i = 0; i < taken.gpus.length; i++) left[taken.gpus[i]] -= taken.milli;
     let idle = 0;
-    for (let place = 0; place < count; place++) {
-      idle += free[at + place] - ((taken.gpus >>> place) & 1) * taken.milli;
-    }
+    for (let place = 0; place < count; place++) idle += left[place];
     if (idle === 0) return 0;
     const cpuLeft = cpuFreeMilli - taken.cpuMilli;
     let usable = 0;
@@ -70,10 +74,9 @@ export class Fragmentation {
       let fitting = 0;
       let room = 0;
       for (let place = 0; place < count; place++) {
-        const left = free[at + place] - ((taken.gpus >>> place) & 1) * taken.milli;
-        if (left < demand.milli) continue;
+        if (left[place] < demand.milli) continue;
         fitting++;
-        room += left;
+        room += left[place];
       }
       if (fitting >= demand.count) usable += share * room;
     }

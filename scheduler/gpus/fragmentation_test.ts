@@ -42,6 +42,13 @@ Deno.test("fragmentation is the mean capacity that typical pods can't use", () =
   );
 });
 
+Deno.test("a pod takes only its own GPUs, also on a node with more than 32", () => {
+  const whole = { cpuMilli: 0, gpu: { count: 1, milli: 1000, models: [] }, share: 1 };
+  const free = new Int32Array(64).fill(1000);
+  const taken = { cpuMilli: 0, milli: 300, gpus: [40] };
+  assert.equal(new Fragmentation([whole]).measure(free, 0, 64, "", 0, taken), 700);
+});
+
 Deno.test("typical pods are the most common ones, and their shares sum to one", () => {
   const common = { cpuMilli: 100, gpu: null };
   const half = { cpuMilli: 200, gpu: { count: 1, milli: 500, models: [] } };

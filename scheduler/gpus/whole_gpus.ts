@@ -11,13 +11,11 @@ export const NVIDIA_GPU = "nvidia.com/gpu";
 const AMD_GPU = "amd.com/gpu";
 /** Labels of NVIDIA's GPU feature discovery, and of AMD's node labeller. */
 const MODEL_LABELS = ["nvidia.com/gpu.product", "amd.com/gpu.product-name"];
-/** Sets of a node's GPUs are 32 bits. Larger amounts are time slices, and only a resource. */
-const MAX_GPUS = 32;
+/** The table has a cell for each GPU of each node. A larger amount is only an extended resource. */
+const MAX_GPUS = 1024;
 
-const DEMANDS: readonly (GpuDemand | undefined)[] = Array.from(
-  { length: MAX_GPUS + 1 },
-  (_, count) => count === 0 ? undefined : { count, milli: GPU_MILLI, models: [] },
-);
+/** Pods with the same number of GPUs share their demand. */
+const DEMANDS: GpuDemand[] = [];
 
 function countIn({ scalars }: Resources): number {
   let count = 0;
@@ -29,7 +27,10 @@ function countIn({ scalars }: Resources): number {
 }
 
 export function gpuDemandIn(spec: PodSpecRow): GpuDemand | undefined {
-  return spec.gpu ?? DEMANDS[countIn(spec.requests)];
+  if (spec.gpu !== undefined) return spec.gpu;
+  const count = countIn(spec.requests);
+  if (count === 0) return undefined;
+  return DEMANDS[count] ??= { count, milli: GPU_MILLI, models: [] };
 }
 
 export function gpuOfferIn({ gpus, allocatable, labels }: NodeRow): GpuOffer | undefined {

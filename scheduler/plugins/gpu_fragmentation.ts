@@ -92,16 +92,15 @@ function choose(
   const before = measure(NOTHING_TAKEN);
   const scoreOf = (taken: Taken) =>
     Math.trunc(MAX_NODE_SCORE / (1 + exp((measure(taken) - before) / GPU_MILLI)));
-  if (gpu === undefined) return { score: scoreOf({ cpuMilli, milli: 0, gpus: 0 }), gpus: [] };
+  if (gpu === undefined) return { score: scoreOf({ cpuMilli, milli: 0, gpus: [] }), gpus: [] };
   if (gpu.count > 1 || gpu.milli === GPU_MILLI) {
     const places = gpus.select(row, gpu, "best", 0) ?? [];
-    const bits = places.reduce((sum, place) => sum | (1 << place), 0);
-    return { score: scoreOf({ cpuMilli, milli: gpu.milli, gpus: bits }), gpus: places };
+    return { score: scoreOf({ cpuMilli, milli: gpu.milli, gpus: places }), gpus: places };
   }
   return bestShare(
     gpus.free.subarray(at, at + count),
     (place) => gpus.takes(at + place, gpu),
-    (place) => scoreOf({ cpuMilli, milli: gpu.milli, gpus: 1 << place }),
+    (place) => scoreOf({ cpuMilli, milli: gpu.milli, gpus: [place] }),
   );
 }
 

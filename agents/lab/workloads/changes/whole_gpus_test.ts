@@ -56,7 +56,13 @@ Deno.test("the limits of a template are the requests of its pods", async () => {
   assert.equal(metricsOf(result).gpu_allocated_percent, 50);
 });
 
+Deno.test("a node can have more than 32 GPUs", async () => {
+  const small = metricsOf(await pack(JOB + nodesWith(8))).gpu_allocated_percent;
+  const large = metricsOf(await pack(JOB + nodesWith(80))).gpu_allocated_percent;
+  assert.equal(large, small / 10);
+});
+
 Deno.test("a large number of time slices stays a plain resource", async () => {
-  const result = await pack(JOB + nodesWith(1000));
+  const result = await pack(JOB + nodesWith(100_000));
   assert.deepEqual([result.unschedulable, metricsOf(result).gpu_allocated_percent], [0, undefined]);
 });
