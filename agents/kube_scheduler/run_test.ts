@@ -160,7 +160,7 @@ Deno.test("an unschedulable pod gets one event with the reason, and is bound whe
     cluster.put("nodes", node("n1", "1"));
     cluster.put("pods", pod("web", "2"));
     await clock.advance(10);
-    const message = "0/1 nodes are available: 1 Insufficient cpu. no new claims to deallocate, " +
+    const message = "0/1 nodes are available: 1 Insufficient cpu. " +
       "preemption: 0/1 nodes are available: 1 Preemption is not helpful for scheduling.";
     const [condition] = cluster.pod("web").status!.conditions!;
     assert.deepEqual(condition, {

@@ -94,15 +94,17 @@ function problemOf(requests: Requests, stocks: readonly Stock[]): Problem | null
       }
       if (failure !== null) return failed(option, failure);
     }
-    const claim = ways[0]?.option.claim ?? 0;
-    sizes[claim] = (sizes[claim] ?? 0) + least;
+    if (ways.length === 0) continue;
+    const { alternative, claim } = ways[0].option;
+    const before = sizes[claim] ?? 0;
+    if (before + least > MAX_RESULTS) {
+      const text = `, request ${alternative.name.split("/")[0]}: adding ${least} devices exceeds ` +
+        `the claim limit of ${MAX_RESULTS}, with ${before} already accounted for`;
+      return { kind: "problem", claim, text };
+    }
+    sizes[claim] = before + least;
   }
-  const claim = sizes.findIndex((size) => size > MAX_RESULTS);
-  if (claim < 0) return null;
-  const text = `: number of requested devices ${
-    sizes[claim]
-  } exceeds the claim limit of ${MAX_RESULTS}`;
-  return { kind: "problem", claim, text };
+  return null;
 }
 
 function failed({ alternative, claim }: Option, { isOfClass, text }: Failure): Problem {

@@ -388,7 +388,8 @@ Deno.test("limits a claim to 32 devices, and ends a search without a solution", 
   const devices = Array.from({ length: 40 }, (_, i) => device(`g${String(i).padStart(2, "0")}`));
   const ledger = ledgerOf([slice(devices)]);
   const tooMany = (count: number) =>
-    `claim default/a: number of requested devices ${count} exceeds the claim limit of 32`;
+    `claim default/a, request r: adding ${count} devices exceeds the claim limit of 32, ` +
+    "with 0 already accounted for";
   assert.equal(tell(ledger, [claim("a", [ask("r", { count: 33 })])]), tooMany(33));
   assert.equal(tell(ledger, [claim("a", [ask("r", { mode: "All" })])]), tooMany(40));
   const bits = devices.map((it, i) => ({ ...it, attributes: attributes({ root: `${i % 20}` }) }));

@@ -146,9 +146,8 @@ export class DeviceLedger {
    * @param idleClaim the result of `idleClaim`
    * @returns the part of the pod's rejection message about deallocated claims
    */
-  wordsOn(pod: PodRow, idleClaim: string): string {
-    if (!this.isAskedBy(pod)) return "no new claims to deallocate";
-    if (idleClaim === "") return "still not schedulable";
+  wordsOn(idleClaim: string): string {
+    if (idleClaim === "") return "";
     const isExtended = this.#claims.get(idleClaim)?.extendedFor !== "";
     return `${isExtended ? "deletion" : "deallocation"} of ResourceClaim completed`;
   }

@@ -114,8 +114,8 @@ Deno.test("a rejected pod waits for any event but its own update", () => {
   world.add("p");
   world.plan();
   assert.deepEqual(world.plan(without("ab")), [
-    "reject p: 0/3 nodes are available: 1 Insufficient cpu, 2 no card. no new claims to " +
-    "deallocate, preemption: 0/3 nodes are " +
+    "reject p: 0/3 nodes are available: 1 Insufficient cpu, 2 no card. " +
+    "preemption: 0/3 nodes are " +
     "available: 1 No preemption victims found for incoming pod, 2 Preemption is not helpful for " +
     "scheduling.",
   ]);

@@ -27,7 +27,7 @@ const CANNOT_ALLOCATE = "cannot allocate all claims";
 const STALE = "cannot schedule extended resource claim";
 /** A problem can name a node's own pool; beyond this many, nodes get the general reason. */
 const MAX_PROBLEMS = 3;
-const NOTHING_TO_DEALLOCATE = { idleClaim: "", message: "no new claims to deallocate" };
+const NOTHING_TO_DEALLOCATE = { idleClaim: "", message: "" };
 
 /** The state of a pod's claims, independent of the node. */
 interface Wanted {
@@ -243,9 +243,9 @@ export function createDynamicResources(
     },
     unreserve: (uid) => ledger.release(uid),
     postFilter(pod, table, isRejector) {
-      if (!isRejector && !ledger.isAskedBy(pod)) return NOTHING_TO_DEALLOCATE;
-      const idleClaim = isRejector ? ledger.idleClaim(pod, table.nodes, timeoutMs) : "";
-      return { idleClaim, message: ledger.wordsOn(pod, idleClaim) };
+      if (!isRejector) return NOTHING_TO_DEALLOCATE;
+      const idleClaim = ledger.idleClaim(pod, table.nodes, timeoutMs);
+      return { idleClaim, message: ledger.wordsOn(idleClaim) };
     },
   };
 }

@@ -57,7 +57,7 @@ schedulingTest(
     await world.pass(1000);
     assert.equal(
       await world.podMessage("late"),
-      "0/2 nodes are available: 2 cannot allocate all claims. still not schedulable, preemption: " +
+      "0/2 nodes are available: 2 cannot allocate all claims. preemption: " +
         "0/2 nodes are available: 2 Preemption is not helpful for scheduling.",
     );
     const held = await world.get(`${CLAIMS}/shared`);
