@@ -191,7 +191,12 @@ export type {
 } from "./plugins/plugin.ts";
 export type { Reads } from "./plugins/reads.ts";
 export type { SpreadArgs } from "./plugins/pod_topology_spread.ts";
-export type { DynamicResourcesArgs, VolumeBindingArgs, WeightedPlugin } from "./plugins/profile.ts";
+export type {
+  DynamicResourcesArgs,
+  PreemptionArgs,
+  VolumeBindingArgs,
+  WeightedPlugin,
+} from "./plugins/profile.ts";
 export type { Attempt } from "./policy/backlog.ts";
 export type { StopReason } from "./policy/jobs/progress.ts";
 export type { ExtendedDemand } from "./rows/pod_row.ts";

@@ -180,6 +180,7 @@ export class SelfCheck {
       ...input,
       // Without a profile, each trial runs the filters.
       profile: undefined,
+      args: input.profile.preemptionArgs,
       filtering: outcome.filtering,
       verdicts: outcome.verdicts(),
       budgets: given ?? preemptor.budgets,

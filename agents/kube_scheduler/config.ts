@@ -1,8 +1,8 @@
 /**
  * KubeSchedulerConfiguration (kubescheduler.config.k8s.io/v1) to profiles and queue settings.
- * Unsupported settings, such as unknown plugins, are rejected by name. Upstream's limits on work
- * (percentageOfNodesToScore, parallelism, qps) have no effect here.
- * Source: Kubernetes v1.36 scheduler apis/config/v1 and apis/config/validation.
+ * A setting that would decide otherwise than in upstream is rejected by name. Upstream's limits on
+ * work (parallelism, qps) change no decision, and have no effect here.
+ * Source: Kubernetes v1.37 scheduler apis/config/v1 and apis/config/validation.
  */
 import * as z from "zod";
 import { parseConfigText } from "../api/text/config_text.ts";
@@ -15,7 +15,6 @@ import {
   isKnown,
   multiPoint,
   problemsOfSets,
-  weightOf,
 } from "./config/plugin_sets.ts";
 import { plugins } from "./config/plugin_schemas.ts";
 import { defaultConfig, type ValidConfig } from "./config/default_config.ts";
@@ -34,9 +33,15 @@ export interface ParseOptions {
   readonly allowsExtenders?: boolean;
 }
 
+/** 0 means the default. */
+const percentageOfNodes = z.literal(
+  [0, 100],
+  "must be 100 or absent, because all nodes are scored",
+);
+
 const profileSchema = z.strictObject({
   schedulerName: z.string().min(1).optional(),
-  percentageOfNodesToScore: z.int().min(0).max(100).optional(),
+  percentageOfNodesToScore: percentageOfNodes.optional(),
   plugins: plugins.optional(),
   pluginConfig: z.array(z.strictObject({ name: z.string(), args: z.unknown().optional() })).default(
     [],
@@ -51,7 +56,7 @@ const document = z.strictObject({
   profiles: z.array(z.unknown()).optional(),
   podInitialBackoffSeconds: z.int().min(1).default(1),
   podMaxBackoffSeconds: z.int().min(1).default(10),
-  percentageOfNodesToScore: z.int().min(0).max(100).optional(),
+  percentageOfNodesToScore: percentageOfNodes.optional(),
   parallelism: z.int().min(1).optional(),
   extenders: EXTENDERS.default([]),
   leaderElection: leaderElection.nullish(),
@@ -113,22 +118,17 @@ function toProfile(input: ProfileInput, finding: Finding): ProfileConfig {
   const able = (point: "gate" | "prepareFilter" | "prepareScore") => ({ name }: Enabled) =>
     defaults.byName.get(name)?.[point] !== undefined;
   const nameOf = ({ name }: Enabled) => name;
-  const afterwards = atPoint(all, sets.postFilter);
-  const helps = (plugin: string) => afterwards.some(({ name }) => name === plugin);
+  const runs = (plugin: string, point: "postFilter" | "podGroupPostFilter") =>
+    atPoint(all, sets[point]).some(({ name }) => name === plugin);
   return {
     schedulerName: input.schedulerName,
     gates: atPoint(all, sets.preEnqueue).filter(able("gate")).map(nameOf),
     filters: atPoint(all, sets.filter).filter(able("prepareFilter")).map(nameOf),
     scores: atPoint(all, sets.score).filter(able("prepareScore"))
-      .map((it) => ({ name: it.name, weight: weightOf(it) })),
-    preemption: helps("DefaultPreemption"),
-    // Without a list of their own, groups follow that for pods, as in Kubernetes 1.36.
-    ...(sets.podGroupPostFilter && {
-      groupPreemption: atPoint(all, sets.podGroupPostFilter).map(nameOf).includes(
-        "DefaultPreemption",
-      ),
-    }),
-    deallocation: helps("DynamicResources"),
+      .map((it) => ({ name: it.name, weight: it.weight || 1 })),
+    preemption: runs("DefaultPreemption", "postFilter"),
+    groupPreemption: runs("DefaultPreemption", "podGroupPostFilter"),
+    deallocation: runs("DynamicResources", "postFilter"),
     args: readArgs(input, finding),
   };
 }

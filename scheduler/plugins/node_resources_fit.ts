@@ -329,12 +329,16 @@ export function createNodeResourcesFit(
   const ignoredGroups = new Set(args.ignoredResourceGroups ?? []);
   const strategy = args.strategy ?? { type: "LeastAllocated" };
 
+  /** Only extended resources can be ignored, and not huge pages, for example. */
+  function isIgnored(name: string): boolean {
+    if (!ignored.has(name) && !ignoredGroups.has(name.split("/")[0])) return false;
+    return name.includes("/") && !name.includes("kubernetes.io/");
+  }
+
   function scalarDemands({ requests }: PodSpecRow): readonly ScalarDemand[] {
     if (requests.scalars.length === 0) return NO_SCALARS;
     return requests.scalars
-      .filter(({ name, amount }) =>
-        amount !== 0 && !ignored.has(name) && !ignoredGroups.has(name.split("/")[0])
-      )
+      .filter(({ name, amount }) => amount !== 0 && !isIgnored(name))
       .map((scalar, i) => ({
         ...scalar,
         bit: 1 << Math.min(FIRST_SCALAR_BIT + i, LAST_SCALAR_BIT),

@@ -44,8 +44,17 @@ export interface PluginArgs {
   readonly InterPodAffinity?: InterPodAffinityArgs;
   readonly VolumeBinding?: VolumeBindingArgs;
   readonly DynamicResources?: DynamicResourcesArgs;
+  readonly DefaultPreemption?: PreemptionArgs;
   readonly GpuShare?: GpuShareArgs;
   readonly GpuFragmentation?: GpuFragmentationArgs;
+}
+
+/** The search for victims ends when it has found as many nodes as both values ask for. */
+export interface PreemptionArgs {
+  /** The share of the nodes on which evictions might help. Default 10. */
+  readonly minCandidateNodesPercentage?: number;
+  /** Default 100. */
+  readonly minCandidateNodesAbsolute?: number;
 }
 
 export interface DynamicResourcesArgs {
@@ -63,6 +72,8 @@ export interface VolumeBindingArgs {
 }
 
 const BIND_TIMEOUT_MS = 600_000;
+/** A profile without one of these filters binds pods, and leaves their claims as they are. */
+const CLAIM_PLUGINS = ["VolumeBinding", DYNAMIC_RESOURCES];
 
 function deviceTimeoutOf({ DynamicResources: args }: PluginArgs): number {
   return args?.bindTimeoutMs ?? BIND_TIMEOUT_MS;
@@ -201,6 +212,7 @@ export interface Profile {
   readonly preemption: boolean;
   readonly groupPreemption: boolean;
   readonly domainPreemption?: boolean;
+  readonly preemptionArgs?: PreemptionArgs;
   readonly deallocation: boolean;
   /** How long a placed pod waits for its volumes, milliseconds. */
   readonly bindTimeoutMs: number;
@@ -214,7 +226,7 @@ export interface Profile {
   readonly hasOnlyDefaultPlugins: boolean;
   /** True if a plugin from `ProfileConfig.plugins` filters or scores. */
   readonly hasCustomPlugins?: boolean;
-  /** Every plugin with a `reserve`: reservations are counted regardless of a profile's filters. */
+  /** The plugins with a `reserve`. Only those that bind claims need their filter for it. */
   readonly reserves: readonly Plugin[];
   /** The PostFilter plugin that precedes preemption. */
   readonly postFilter: Plugin | undefined;
@@ -258,6 +270,7 @@ export function buildProfile(
     preemption: config.preemption ?? true,
     groupPreemption: config.groupPreemption ?? config.preemption ?? true,
     domainPreemption: config.domainPreemption ?? true,
+    preemptionArgs: args.DefaultPreemption,
     deallocation: config.deallocation ?? true,
     bindTimeoutMs: args.VolumeBinding?.bindTimeoutMs ?? BIND_TIMEOUT_MS,
     deviceTimeoutMs: deviceTimeoutOf(args),
@@ -266,7 +279,9 @@ export function buildProfile(
     ties: config.ties ?? "random",
     hasOnlyDefaultPlugins: !hasCustomPlugins && running.every((it) => defaults.includes(it)),
     hasCustomPlugins,
-    reserves: [...byName.values()].filter((it) => it.reserve),
+    reserves: [...byName.values()].filter((it) =>
+      it.reserve && (filters.includes(it) || !CLAIM_PLUGINS.includes(it.name))
+    ),
     postFilter: config.deallocation === false
       ? undefined
       : [...byName.values()].find((it) => it.postFilter),

@@ -8,6 +8,7 @@ import { diagnose, type Diagnosis, pickRank, reasonsOf } from "../decide/decide.
 import { formatReasons } from "../decide/message.ts";
 import type { NodeTable } from "../rows/node_table.ts";
 import { UNRESOLVABLE, verdictOrdinal } from "../plugins/plugin.ts";
+import type { PreemptionArgs } from "../plugins/profile.ts";
 import type { PodRow } from "../rows/pod_row.ts";
 import { Cheapest } from "./cheapest.ts";
 import { priorityOf, WITHOUT_VICTIMS } from "./trial.ts";
@@ -20,6 +21,7 @@ export interface PreemptInput extends TriedInput {
   readonly memory?: TrialMemory;
   /** Where among the nodes the search starts; any 32-bit number. Default 0. */
   readonly seed?: number;
+  readonly args?: PreemptionArgs;
   /** Receives every candidate that the search compares. */
   readonly candidates?: Candidate[];
 }
@@ -53,8 +55,6 @@ export const NO_PREEMPTION: Preemption = {
   keepsNomination: false,
 };
 
-const LEAST_CANDIDATES = 100;
-const LEAST_CANDIDATE_PERCENT = 10;
 const NO_VICTIMS = "No preemption victims found for incoming pod";
 const NEVER = "not eligible due to preemptionPolicy=Never.";
 const NOT_HELPFUL = "Preemption is not helpful for scheduling";
@@ -106,11 +106,18 @@ export function preempt(input: PreemptInput): Preemption {
   return input.table.trial(() => tryRows(input));
 }
 
+/** @returns the number of candidates after which the search ends */
+function countCandidates(helpable: number, args: PreemptionArgs = {}): number {
+  const { minCandidateNodesAbsolute = 100, minCandidateNodesPercentage = 10 } = args;
+  const share = Math.floor((helpable * minCandidateNodesPercentage) / 100);
+  return Math.max(minCandidateNodesAbsolute, share);
+}
+
 function tryRows(input: PreemptInput): Preemption {
   const { table } = input;
   const tried = TriedRows.of(input, input.memory);
   const { open, helpable: { size } } = tried;
-  const enough = Math.max(LEAST_CANDIDATES, Math.floor((size * LEAST_CANDIDATE_PERCENT) / 100));
+  const enough = countCandidates(size, input.args);
   const cheapest = new Cheapest(tried);
   // The first row wins a tie. Evictions on the nominated one may have succeeded despite an error.
   let first = table.rowOf(input.pod.nominatedNode);

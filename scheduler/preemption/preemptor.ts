@@ -120,6 +120,7 @@ export class Preemptor {
       groups,
       // The victims of a row can then depend on other rows.
       memory: groups === undefined ? this.#trials : undefined,
+      args: profile.preemptionArgs,
       seed,
       candidates,
     });

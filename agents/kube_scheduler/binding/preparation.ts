@@ -25,8 +25,13 @@ export interface PreparationParts {
   readonly announceWait: (action: BindAction) => void;
 }
 
-function waitsForVolumes({ entry }: BindAction): boolean {
-  return entry.pod.template.spec.volumes.waitingTerms.length > 0;
+function hasFilter({ entry: { profile } }: BindAction, plugin: string): boolean {
+  return profile.filters.some(({ name }) => name === plugin);
+}
+
+function waitsForVolumes(action: BindAction): boolean {
+  const { waitingTerms } = action.entry.pod.template.spec.volumes;
+  return waitingTerms.length > 0 && hasFilter(action, "VolumeBinding");
 }
 
 /** Throws an error again, with the name of the plugin. */
@@ -43,7 +48,9 @@ function checkIn(plugin: string, check: () => boolean): boolean {
   }
 }
 
-function choicesOf({ entry: { pod } }: BindAction, { table }: Scheduler): Choices {
+function choicesOf(action: BindAction, { table }: Scheduler): Choices {
+  if (!hasFilter(action, "VolumeBinding")) return new Map();
+  const { pod } = action.entry;
   return new Map(
     pod.template.spec.volumes.waitingClaims?.map(({ key }) => {
       const choice = table.volumes.choices.get(key);
@@ -54,12 +61,13 @@ function choicesOf({ entry: { pod } }: BindAction, { table }: Scheduler): Choice
 }
 
 async function bindClaims(
-  { entry: { pod, profile } }: BindAction,
+  action: BindAction,
   bindings: readonly ClaimBinding[],
   { scheduler, devices }: PreparationParts,
 ): Promise<void> {
-  const isEnabled = profile.filters.some(({ name }) => name === "DynamicResources");
-  if (isEnabled && bindings.length < pod.template.spec.devices.claims.length) {
+  if (!hasFilter(action, "DynamicResources")) return;
+  const { pod } = action.entry;
+  if (bindings.length < pod.template.spec.devices.claims.length) {
     throw new BindingFault(`pod ${pod.name} has lost its devices`);
   }
   for (const binding of bindings) {
@@ -86,15 +94,19 @@ function nodeOf({ nodeName }: BindAction, { scheduler: { table } }: PreparationP
 
 export function createPreparation(parts: PreparationParts): Preparation {
   const { scheduler, clock, volumes, devices, lookUp, announce, announceWait } = parts;
-  const usesDevices = ({ entry: { pod } }: BindAction) =>
-    pod.template.spec.devices.claims.length > 0 ||
-    scheduler.devices.bindingsOf(pod.uid).length > 0;
+  const usesDevices = (action: BindAction): boolean => {
+    const { uid, template } = action.entry.pod;
+    const hasClaims = template.spec.devices.claims.length > 0 ||
+      scheduler.devices.bindingsOf(uid).length > 0;
+    return hasClaims && hasFilter(action, "DynamicResources");
+  };
 
-  const devicesReady = ({ entry: { pod, profile } }: BindAction): boolean =>
-    checkIn(
-      "DynamicResources",
-      () => devices.readinessOf(pod, profile.deviceTimeoutMs) === "ready",
-    );
+  const devicesReady = (action: BindAction): boolean => {
+    if (!hasFilter(action, "DynamicResources")) return true;
+    const { pod, profile } = action.entry;
+    const isReady = () => devices.readinessOf(pod, profile.deviceTimeoutMs) === "ready";
+    return checkIn("DynamicResources", isReady);
+  };
 
   return {
     needs: (action) => waitsForVolumes(action) || usesDevices(action),
@@ -117,7 +129,7 @@ export function createPreparation(parts: PreparationParts): Preparation {
     isComplete(action, waitedMillis) {
       const { bindTimeoutMs } = action.entry.profile;
       const [pod, choices] = [podOf(action, parts), choicesOf(action, scheduler)];
-      const areBound = checkIn(
+      const areBound = !hasFilter(action, "VolumeBinding") || checkIn(
         "VolumeBinding",
         () => volumes.isComplete(pod, choices, nodeOf(action, parts)),
       );

@@ -244,12 +244,50 @@ Deno.test("profile names must be unique, and their plugin lists valid", () => {
     ]],
     ["[{ schedulerName: a, luck: 1 }, { schedulerName: b, percentageOfNodesToScore: 101 }]", [
       'profiles[0]: Unrecognized key: "luck"',
-      "profiles[1].percentageOfNodesToScore: Too big: expected number to be <=100",
+      "profiles[1].percentageOfNodesToScore: must be 100 or absent, because all nodes are scored",
     ]],
   ];
   for (const [profiles, expected] of cases) {
     assert.deepEqual(problemsOf(profiles), expected, profiles);
   }
+});
+
+Deno.test("a setting that would decide otherwise than in kube-scheduler is rejected", () => {
+  const off = (point: string, name: string) => `${point}: {disabled: [{name: "${name}"}]}`;
+  const on = (point: string, name: string) => `${point}: {enabled: [{name: ${name}}]}`;
+  const parse = (plugins: string) =>
+    parseSchedulerConfig(`${HEAD}profiles: [{plugins: {${plugins}}}]`);
+  const rejected: readonly [string, RegExp][] = [
+    [off("preFilter", "NodePorts"), /preFilter: plugin NodePorts runs at filter, so it must also/],
+    [off("filter", "NodeAffinity"), /filter: plugin NodeAffinity runs at preFilter/],
+    [off("preScore", "*"), /preScore: plugin TaintToleration runs at score/],
+    [off("reserve", "VolumeBinding"), /reserve: plugin VolumeBinding runs at preFilter/],
+    [off("preBind", "DynamicResources"), /preBind: plugin DynamicResources runs at preFilter/],
+    [off("permit", "GangScheduling"), /disabled\[0\]: plugin GangScheduling can't be disabled/],
+    [off("multiPoint", "PodGroupPodsCount"), /plugin PodGroupPodsCount can't be disabled/],
+    [off("placementGenerate", "*"), /placementGenerate: the placement of pod groups/],
+    [on("placementScore", "NodeResourcesFit"), /placementScore: the placement of pod groups/],
+    [on("postBind", "NodePorts"), /plugin NodePorts does not extend postBind/],
+    [on("preEnqueue", "NodePorts"), /plugin NodePorts does not extend preEnqueue/],
+  ];
+  for (const [plugins, expected] of rejected) {
+    const result = parse(plugins);
+    assert(result.kind === "error", plugins);
+    assert.match(result.problems.join("\n"), expected);
+  }
+  const accepted = [
+    off("multiPoint", "VolumeBinding"),
+    off("filter", "NodePorts"),
+    off("score", "*"),
+    `${off("preScore", "*")}, ${off("score", "*")}`,
+    `${off("preFilter", "NodeAffinity")}, ${off("filter", "NodeAffinity")}`,
+    'multiPoint: {disabled: [{name: "*"}], enabled: [{name: PrioritySort}, {name: DefaultBinder}]}',
+  ];
+  for (const plugins of accepted) assert.equal(parse(plugins).kind, "ok", plugins);
+  const kinds = [0, 50, 100].map((percent) =>
+    parseSchedulerConfig(`${HEAD}percentageOfNodesToScore: ${percent}`).kind
+  );
+  assert.deepEqual(kinds, ["ok", "error", "ok"]);
 });
 
 Deno.test("settings of a separate process are read, and invalid ones rejected with their path", () => {
@@ -297,13 +335,13 @@ leaderElection: {leaseDuration: 1500ms, renewDeadline: soon, retryPeriod: -1s, r
   ]);
 });
 
-Deno.test("podGroupPostFilter enables preemption for groups; without it, they follow postFilter", () => {
+Deno.test("podGroupPostFilter enables preemption for groups, and postFilter for pods", () => {
   const off = '{disabled: [{name: "*"}]}';
   const cases = [
     ["", [true, true]],
     [`podGroupPostFilter: ${off}`, [true, false]],
-    [`postFilter: ${off}`, [false, false]],
-    [`postFilter: ${off}, podGroupPostFilter: {}`, [false, true]],
+    [`postFilter: ${off}`, [false, true]],
+    [`postFilter: ${off}, podGroupPostFilter: ${off}`, [false, false]],
   ] as const;
   for (const [plugins, expected] of cases) {
     const result = parseSchedulerConfig(`${HEAD}profiles: [{plugins: {${plugins}}}]`);

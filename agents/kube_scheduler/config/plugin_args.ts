@@ -1,6 +1,6 @@
 /**
  * Arguments of plugins as a KubeSchedulerConfiguration gives them.
- * Source: apis/config/v1/defaults.go and validation/validation_pluginargs.go of Kubernetes v1.36.
+ * Source: apis/config/v1/defaults.go and validation/validation_pluginargs.go of Kubernetes v1.37.
  */
 import * as z from "zod";
 import { fieldErrorBody } from "../../api/status.ts";
@@ -162,7 +162,6 @@ const bindingArgs = z.strictObject({
   bindTimeoutMs: bindTimeoutSeconds * 1000,
   ...(shape && { shape }),
 }));
-/** Limits of the search for victims; they have no effect, because every node is checked here. */
 const preemptionArgs = z.strictObject({
   ...header,
   minCandidateNodesPercentage: z.int().min(0).max(100).optional(),

@@ -4,7 +4,7 @@ import { type Point, POINTS } from "./points.ts";
 
 const pluginRef = z.strictObject({
   name: z.string().min(1),
-  weight: z.int().min(0).optional(),
+  weight: z.int32().min(0).optional(),
 });
 const pluginSet = z.strictObject({
   enabled: z.array(pluginRef).default([]),

@@ -4,11 +4,11 @@
  */
 import { buildProfile, DEFAULT_PLUGINS, PLUGINS } from "../../../scheduler/mod.ts";
 import type { Plugins, PluginSet } from "./plugin_schemas.ts";
-import { type Point, POINTS } from "./points.ts";
+import { DEPENDENCIES, OTHER_POINTS, type Point, POINTS } from "./points.ts";
 
 export interface Enabled {
   readonly name: string;
-  /** 0 = the default weight. */
+  /** 0 = none is given; a score then has the weight 1, not that of the default profile. */
   readonly weight: number;
 }
 
@@ -19,7 +19,7 @@ export function multiPoint(set: PluginSet | undefined): Enabled[] {
   const kept: Enabled[] = [];
   for (const { name, weight } of disabled.has("*") ? [] : DEFAULT_PLUGINS) {
     if (disabled.has(name)) continue;
-    kept.push({ name, weight: custom.has(name) ? custom.get(name)! || weight : weight });
+    kept.push({ name, weight: custom.get(name) ?? weight });
     custom.delete(name);
   }
   return [...kept, ...[...custom].map(([name, weight]) => ({ name, weight }))];
@@ -41,46 +41,72 @@ export function atPoint(all: readonly Enabled[], set: PluginSet | undefined): En
   ];
 }
 
-export function weightOf({ name, weight }: Enabled): number {
-  return weight || PLUGINS.find((entry) => entry.name === name)?.weight || 1;
-}
-
 const DEFAULTS = buildProfile();
 
-/** Plugins that implement a point, if that is known. */
-const EXTENDING: Partial<Record<Point, (plugin: string) => boolean>> = {
-  queueSort: (plugin) => plugin === "PrioritySort",
-  filter: (plugin) => DEFAULTS.byName.get(plugin)?.prepareFilter !== undefined,
-  postFilter: (plugin) => plugin === "DefaultPreemption" || plugin === "DynamicResources",
-  podGroupPostFilter: (plugin) => plugin === "DefaultPreemption",
-  score: (plugin) => DEFAULTS.byName.get(plugin)?.prepareScore !== undefined,
-  bind: (plugin) => plugin === "DefaultBinder",
-};
+function extendsPoint(plugin: string, point: Point): boolean {
+  if (point === "multiPoint") return true;
+  const code = DEFAULTS.byName.get(plugin);
+  if (point === "preFilter" || point === "filter") return code?.prepareFilter !== undefined;
+  if (point === "preScore" || point === "score") return code?.prepareScore !== undefined;
+  return OTHER_POINTS[plugin]?.includes(point) ?? false;
+}
 
 export function isKnown(plugin: string): boolean {
   return PLUGINS.some(({ name }) => name === plugin);
 }
 
+/** Upstream's plugins for pod groups. Their work is built in here, so it can't be disabled. */
+const GROUP_PLUGINS = ["GangScheduling", "TopologyPlacementGenerator", "PodGroupPodsCount"];
+
+function problemsOfPoint(point: Point, { enabled, disabled }: PluginSet): string[] {
+  if (point === "placementGenerate" || point === "placementScore") {
+    const isEmpty = enabled.length + disabled.length === 0;
+    return isEmpty ? [] : [`${point}: the placement of pod groups can't be configured; remove it`];
+  }
+  const problems: string[] = [];
+  const names = enabled.map(({ name }) => name);
+  names.forEach((name, index) => {
+    const at = `${point}.enabled[${index}]`;
+    if (!isKnown(name)) problems.push(`${at}: there is no plugin ${name}`);
+    else if (names.indexOf(name) < index) problems.push(`${at}: plugin ${name} is listed twice`);
+    else if (!extendsPoint(name, point)) {
+      problems.push(`${at}: plugin ${name} does not extend ${point}`);
+    }
+  });
+  disabled.forEach(({ name }, index) => {
+    if (!GROUP_PLUGINS.includes(name) || names.includes(name)) return;
+    const reason = "can't be disabled; it only affects pods with a schedulingGroup";
+    problems.push(`${point}.disabled[${index}]: plugin ${name} ${reason}`);
+  });
+  return problems;
+}
+
+type Runs = (plugin: string, point: Point) => boolean;
+
+function problemsOfDependencies(runs: Runs): string[] {
+  return DEPENDENCIES.flatMap(({ plugins, given, needed }) =>
+    plugins.flatMap((plugin) => {
+      const user = given.find((point) => runs(plugin, point));
+      const missing = needed.find((point) => !runs(plugin, point));
+      if (user === undefined || missing === undefined) return [];
+      return `${missing}: plugin ${plugin} runs at ${user}, so it must also run at ${missing}; ` +
+        "to turn it off, disable it under multiPoint";
+    })
+  );
+}
+
 /** @returns problems in the lists of a profile, each with its path below `plugins`. */
 export function problemsOfSets(sets: Plugins): string[] {
-  const problems: string[] = [];
-  for (const point of POINTS) {
-    const names = (sets[point]?.enabled ?? []).map(({ name }) => name);
-    names.forEach((name, index) => {
-      const at = `${point}.enabled[${index}]`;
-      if (!isKnown(name)) problems.push(`${at}: there is no plugin ${name}`);
-      else if (names.indexOf(name) < index) problems.push(`${at}: plugin ${name} is listed twice`);
-      else if (EXTENDING[point]?.(name) === false) {
-        problems.push(`${at}: plugin ${name} does not extend ${point}`);
-      }
-    });
-  }
+  const problems = POINTS.flatMap((point) => {
+    const set = sets[point];
+    return set === undefined ? [] : problemsOfPoint(point, set);
+  });
   const all = multiPoint(sets.multiPoint);
-  const has = (point: "queueSort" | "bind", plugin: string) =>
+  const runs: Runs = (plugin, point) =>
     atPoint(all, sets[point]).some(({ name }) => name === plugin);
-  if (!has("queueSort", "PrioritySort")) {
+  if (!runs("PrioritySort", "queueSort")) {
     problems.push("queueSort: at least one queue sort plugin is needed");
   }
-  if (!has("bind", "DefaultBinder")) problems.push("bind: at least one bind plugin is needed");
-  return problems;
+  if (!runs("DefaultBinder", "bind")) problems.push("bind: at least one bind plugin is needed");
+  return [...problems, ...problemsOfDependencies(runs)];
 }
