@@ -103,7 +103,8 @@ export class Shape {
     const { done, value } = search.steps.next();
     if (!done && !this.#isOverLimit(search)) return null;
     search.steps = null;
-    return search.found = done ? value : TIMED_OUT;
+    const isInTime = done && search.meter.steps <= this.#maxSteps;
+    return search.found = isInTime ? value : TIMED_OUT;
   }
 
   finish(search: Search): Found {

@@ -6,6 +6,7 @@
 import assert from "node:assert/strict";
 import { request } from "node:https";
 import { join } from "node:path";
+import { parse } from "yaml";
 import type { KubeObject } from "../../../agents/api/meta.ts";
 import {
   clusterRoleBindings,
@@ -19,7 +20,7 @@ import {
 import type { Client } from "../../../agents/client/client.ts";
 import { parseKubeconfig } from "../../../agents/client/kubeconfig.ts";
 import { freePort } from "../../free_port.ts";
-import { type BalsaProcess, clientOf, startBalsa } from "../../system/cluster.ts";
+import { type BalsaProcess, clientOf, startBalsa, withCluster } from "../../system/cluster.ts";
 import { startAlone, withDirectory } from "../../system/store/member_process.ts";
 import { systemTest } from "../../system/tools.ts";
 import { until } from "../../until.ts";
@@ -236,4 +237,62 @@ systemTest(
         await member.kill();
       }
     }),
+);
+
+const WITHOUT_POD_GROUPS = "scheduling.k8s.io/v1beta1=false,scheduling.k8s.io/v1alpha2=false";
+const ACCOUNT = { namespace: "default", name: "scheduler" };
+
+function grant(client: Client, name: string): Promise<KubeObject> {
+  return client.create<KubeObject>(clusterRoleBindings, {
+    metadata: { name: `test-${name}` },
+    roleRef: { apiGroup: "rbac.authorization.k8s.io", kind: "ClusterRole", name },
+    subjects: [{ kind: "ServiceAccount", ...ACCOUNT }],
+  });
+}
+
+/** @returns a kubeconfig with the role that Kubernetes gives its scheduler if it has no PodGroups */
+async function withUpstreamRole(client: Client, adminKubeconfig: string): Promise<string> {
+  const role = await client.get<KubeObject>(clusterRoles, { name: "system:kube-scheduler" });
+  const rules = role.rules.filter(({ resources }: { resources: string[] }) =>
+    !resources.some((name) => name.startsWith("podgroups"))
+  );
+  await client.create<KubeObject>(clusterRoles, { metadata: { name: "upstream" }, rules });
+  await grant(client, "upstream");
+  await client.create<KubeObject>(serviceAccounts, { metadata: ACCOUNT });
+  const { status: { token } } = await client.create<KubeObject>(
+    serviceAccounts,
+    { apiVersion: "authentication.k8s.io/v1", kind: "TokenRequest", metadata: ACCOUNT, spec: {} },
+    { subresource: "token", name: ACCOUNT.name },
+  );
+  const config = parse(await Deno.readTextFile(adminKubeconfig));
+  config.users[0].user = { token };
+  return JSON.stringify(config);
+}
+
+systemTest(
+  "a scheduler reports a missing permission, and needs none for an unserved resource",
+  [],
+  () =>
+    withCluster(
+      ["--disable-scheduler", "--runtime-config", WITHOUT_POD_GROUPS],
+      async (cluster) => {
+        await using stack = new AsyncDisposableStack();
+        const client = stack.adopt(await clientOf(cluster), (it) => it.close());
+        const kubeconfig = join(cluster.dataDir, "scheduler.json");
+        await Deno.writeTextFile(kubeconfig, await withUpstreamRole(client, cluster.kubeconfig));
+        await makeWork(client);
+        const port = freePort();
+        const flags = ["--kubeconfig", kubeconfig, "--secure-port", `${port}`];
+        const scheduler = stack.adopt(await startBalsa(["scheduler", ...flags]), (it) => it.kill());
+        await scheduler.shows(/failed to list or watch storageclasses\S* reason=.*is forbidden/);
+        await scheduler.shows(/does not serve podgroups/);
+        const { code, text } = await ask(port, "/healthz");
+        assert.equal(code, 500);
+        assert.match(text, /\[-\]watches failed/);
+        assert.equal((await ask(port, "/livez")).code, 200);
+        await grant(client, "system:volume-scheduler");
+        await until(async () => await boundPods(client) === 2, 50);
+        await until(async () => (await ask(port, "/healthz")).code === 200, 50);
+      },
+    ),
 );

@@ -1,6 +1,8 @@
 /** Tests that a quota and the scheduler count a pod alike while it is resized. */
 import assert from "node:assert/strict";
 import { podRequests, useTheSame } from "../../../kube_scheduler/requests.ts";
+import type { QuotaAmounts } from "../../quota/amounts.ts";
+import type { Around } from "../../quota/contract.ts";
 import { POD_MEASURE } from "../../quota/measure_pods.ts";
 import type { Pod } from "../../types.ts";
 
@@ -18,6 +20,11 @@ function running(name: string, cpu: number): object {
 
 function pod(spec: object, status: object): Pod {
   return { metadata: { name: "p", generation: 2 }, spec, status } as Pod;
+}
+
+function usageOf(counted: Pod): QuotaAmounts {
+  // The usage of a pod depends on no other object.
+  return POD_MEASURE.usage(counted, 0, {} as Around);
 }
 
 const INFEASIBLE = { type: "PodResizePending", status: "True", reason: "Infeasible" };
@@ -68,7 +75,7 @@ const RESIZES: readonly (readonly [title: string, pod: Pod, cpus: number])[] = [
 
 for (const [title, resized, cpus] of RESIZES) {
   Deno.test(`totals: ${title}`, () => {
-    const usage = POD_MEASURE.usage(resized, 0);
+    const usage = usageOf(resized);
     assert.equal(usage["requests.cpu"], String(cpus));
     assert.equal(usage["limits.cpu"], String(cpus));
     assert.equal(podRequests(resized).cpuMilli, cpus * 1000);
@@ -83,7 +90,7 @@ Deno.test("totals: a quota charges the resize that follows an infeasible one", (
       conditions: [{ ...INFEASIBLE, observedGeneration: 1 }],
     },
   );
-  assert.equal(POD_MEASURE.usage(resized, 0)["requests.cpu"], "5");
+  assert.equal(usageOf(resized)["requests.cpu"], "5");
 });
 
 Deno.test("totals: the scheduler notices an allocation that is not in use yet", () => {
