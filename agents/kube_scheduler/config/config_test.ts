@@ -267,6 +267,7 @@ Deno.test("a setting that would decide otherwise than in kube-scheduler is rejec
     [off("multiPoint", "PodGroupPodsCount"), /plugin PodGroupPodsCount can't be disabled/],
     [off("placementGenerate", "*"), /placementGenerate: the placement of pod groups/],
     [on("placementScore", "NodeResourcesFit"), /placementScore: the placement of pod groups/],
+    ["score: {enabled: [{name: NodeAffinity, weight: 1000001}]}", /weight: Too big/],
     [on("postBind", "NodePorts"), /plugin NodePorts does not extend postBind/],
     [on("preEnqueue", "NodePorts"), /plugin NodePorts does not extend preEnqueue/],
   ];

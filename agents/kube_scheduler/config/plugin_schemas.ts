@@ -2,9 +2,12 @@
 import * as z from "zod";
 import { type Point, POINTS } from "./points.ts";
 
+/** With this weight for every plugin, a node's total score still fits into 31 bits. */
+const MAX_WEIGHT = 1_000_000;
+
 const pluginRef = z.strictObject({
   name: z.string().min(1),
-  weight: z.int32().min(0).optional(),
+  weight: z.int().min(0).max(MAX_WEIGHT).optional(),
 });
 const pluginSet = z.strictObject({
   enabled: z.array(pluginRef).default([]),

@@ -28,7 +28,7 @@ export interface Case {
   readonly objects: readonly KubeObject[];
   /** The same objects get a different decision with each. */
   readonly variants: readonly (readonly [Settings, Decision])[];
-  /** Combines the decisions of several pods. */
+  /** Reduces the decisions of the pods to one result. */
   readonly summarize?: (decisions: readonly Decision[]) => Decision;
   /** An older kube-scheduler lacks the field, or its feature. */
   readonly sinceMinor?: number;

@@ -303,9 +303,11 @@ const OTHERS: readonly Case[] = [
     field: "DynamicResources.bindingTimeout",
     sinceMinor: 36,
     objects: [node("b"), ...podWithDevice(NEVER_READY)],
+    // The reason alternates, because the claim is allocated and given up again and again.
+    summarize: ([it]) => it === "SchedulerError" || it === "Unschedulable" ? "given up" : it,
     variants: [
       [{}, "waiting"],
-      [withArgs("DynamicResources", { bindingTimeout: "1s" }), "SchedulerError"],
+      [withArgs("DynamicResources", { bindingTimeout: "1s" }), "given up"],
     ],
   },
 ];

@@ -53,8 +53,8 @@ export const PLUGIN_LISTS: readonly Case[] = [
       [withPlugins({ score: weighted("NodeAffinity") }), "b"],
       [withPlugins({ score: weighted("NodeAffinity", 0) }), "b"],
       [withPlugins({ score: weighted("NodeResourcesFit", 2) }), "b"],
-      [withPlugins({ score: weighted("NodeResourcesFit", 2 ** 31 - 1) }), "b"],
-      [withPlugins({ score: weighted("NodeAffinity", 2 ** 31 - 1) }), "a"],
+      [withPlugins({ score: weighted("NodeResourcesFit", 1_000_000) }), "b"],
+      [withPlugins({ score: weighted("NodeAffinity", 1_000_000) }), "a"],
     ],
   },
   {
