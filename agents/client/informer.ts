@@ -112,7 +112,7 @@ export class Informer<T extends KubeObject = KubeObject> {
     const { client, pageSize, resource } = options;
     // The server of an aggregated API can ignore `sendInitialEvents`.
     this.#watchList = options.watchList ??
-      (REMOTE in client && !pageSize && isStandardKind(apiVersionOf(resource), resource.kind));
+      (REMOTE in client && !pageSize && isBuiltIn(resource));
   }
 
   /** Reads of the local copy. */
@@ -215,8 +215,9 @@ export class Informer<T extends KubeObject = KubeObject> {
         if (isExpired(error) || isFromFuture(error)) this.#complete = false;
         const isAbsent = await isUnserved(this.#options.client, this.resource, error);
         if (this.#stopped) return;
-        if (isAbsent) this.#takeAsAbsent();
-        else this.#fail(error);
+        if (!isAbsent) this.#fail(error);
+        // A custom resource is served a moment after its definition, and can already have objects.
+        else if (this.#failures > 0 || isBuiltIn(this.resource)) this.#takeAsAbsent();
         await this.#backOff();
       }
     }
@@ -415,6 +416,10 @@ export class Informer<T extends KubeObject = KubeObject> {
       ...(fieldSelector === undefined ? {} : { fieldSelector }),
     };
   }
+}
+
+export function isBuiltIn(resource: Resource): boolean {
+  return isStandardKind(apiVersionOf(resource), resource.kind);
 }
 
 function endsInitialEvents(event: WatchEvent): boolean {

@@ -4,10 +4,9 @@
  */
 import type { KubeObject } from "../api/meta.ts";
 import { apiVersionOf } from "../api/resource_names.ts";
-import { isStandardKind } from "../api/schema/fields.ts";
 import type { ApiError } from "../api/status.ts";
 import { logWatchFailure } from "./watch_log.ts";
-import { Informer, type InformerOptions } from "./informer.ts";
+import { Informer, type InformerOptions, isBuiltIn } from "./informer.ts";
 
 /** One component's use of an informer. */
 export interface InformerUse<T extends KubeObject = KubeObject> {
@@ -55,7 +54,7 @@ export class InformerPool {
    */
   findFailure(): ApiError | null {
     for (const { informer: { failure, resource } } of this.#shared.values()) {
-      if (failure !== null && isStandardKind(apiVersionOf(resource), resource.kind)) return failure;
+      if (failure !== null && isBuiltIn(resource)) return failure;
     }
     return null;
   }

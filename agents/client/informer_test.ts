@@ -266,6 +266,22 @@ Deno.test("informer: a resource that the server lacks has no objects, until it i
   informer.stop();
 });
 
+Deno.test("informer: a custom resource that is served a moment late is not taken as empty", async () => {
+  const resource = { ...pods, group: "example.com", kind: "Thing" };
+  const { api, informer, failures, clock } = world({ resource });
+  api.beforeCall = () => {
+    throw failure(404, "NotFound", "no such resource");
+  };
+  informer.start();
+  await settle();
+  assert(!informer.hasSynced);
+  api.beforeCall = () => {};
+  await clock.advance(2_000);
+  assert(informer.hasSynced);
+  assert.deepEqual(failures, []);
+  informer.stop();
+});
+
 Deno.test("informer: discovery decides whether a denied resource is absent", async () => {
   const listing = (name: string) => () => Promise.resolve({ resources: [{ name }] });
   const failing = (code: number) => () => Promise.reject(failure(code, "NotFound", "discovery"));
