@@ -191,6 +191,10 @@ systemTest(
       const expected = await runPods(client, "real", requests).finally(() =>
         real[Symbol.asyncDispose]()
       );
+      // Only the packaged kube-scheduler says this; 1.37 doesn't.
+      for (const outcome of Object.values(expected)) {
+        outcome.result = outcome.result.replace("no new claims to deallocate, ", "");
+      }
       assert.deepEqual(
         ["plain", "card", "single", "preemptor", "error"].map((name) => expected[name].result),
         ["c", "c", "b", "c", "SchedulerError: no inventory"],
