@@ -3,7 +3,7 @@
  * and the web UI.
  */
 import { findCondition, isConditionTrue } from "./conditions.ts";
-import { type Problem, since, waitingOf } from "./diagnose.ts";
+import { type Problem, since, stateOf, waitingOf } from "./diagnose.ts";
 import type { KubeObject } from "./meta.ts";
 import { closedNodesCause, type NodeTraits } from "./placement.ts";
 
@@ -31,15 +31,23 @@ export type Remedy =
 export interface WorkloadFacts {
   /** `count`: the number of pods that this one represents. */
   readonly pods: readonly { readonly pod: KubeObject; readonly count: number }[];
-  /** Deployments, StatefulSets, DaemonSets and Jobs, each with its `kind`. */
+  /** Deployments, StatefulSets, DaemonSets, Jobs and CronJobs, each with its `kind`. */
   readonly workloads: readonly KubeObject[];
   /** All nodes; empty = unknown. */
   readonly nodes: readonly NodeTraits[];
+  /** The Events that `FAILED_CREATIONS` selects; they matter only if a workload `lacksPods`. */
+  readonly events?: readonly KubeObject[];
 }
 
+/** The field selector of the Events with which controllers report a rejected pod. */
+export const FAILED_CREATIONS = "reason=FailedCreate";
+
 /** Further causes of one workload are only counted. */
-const MAX_CAUSES = 3;
+const MAX_CAUSES = 10;
 const DEFAULT_SCHEDULER = "default-scheduler";
+const NOT_READY = "not ready";
+const UNREACHABLE = "node.kubernetes.io/unreachable";
+const FAILED_NODE_TAINTS: readonly string[] = [UNREACHABLE, "node.kubernetes.io/not-ready"];
 
 /** The controller of a pod, or the Deployment of its ReplicaSet; the pod itself if it has none. */
 export function workloadNameOf(metadata: KubeObject["metadata"]): WorkloadName {
@@ -96,9 +104,34 @@ export function pendingCause({ spec, status }: KubeObject, nodes: readonly NodeT
   if (scheduled.reason !== "Unschedulable" || nodes.length === 0) return reported;
   const missing = Object.entries(spec?.nodeSelector ?? {})
     .filter(([key, value]) => !nodes.some(({ labels }) => labels?.[key] === value));
-  return missing.length > 0
+  const proven = missing.length > 0
     ? `no node has ${missing.map((pair) => pair.join("=")).join(" or ")}`
-    : closedNodesCause(spec ?? {}, nodes) || reported;
+    : closedNodesCause(spec ?? {}, nodes);
+  if (proven === "") return reported;
+  // A reason that counts no nodes, such as a missing claim, is an obstacle of its own.
+  return /^\d/.test(reported) ? proven : `${reported}; ${proven}`;
+}
+
+/** Equal for replicas that the scheduler has rejected alike; each diagnosis reads all nodes. */
+export function likenessOf(pod: KubeObject): KubeObject | string {
+  const { deletionTimestamp, namespace, ownerReferences } = pod.metadata;
+  const owner = ownerReferences?.find(({ controller }) => controller);
+  const scheduled = findCondition(pod.status?.conditions, "PodScheduled");
+  const isReplica = owner?.kind === "ReplicaSet" || owner?.kind === "Job";
+  if (!isReplica || scheduled?.status !== "False" || deletionTimestamp !== undefined) return pod;
+  return `${namespace} ${owner.uid} ${scheduled.reason} ${scheduled.message}`;
+}
+
+/** True for a pod that should serve, but does not. A pod that runs to its end needn't be ready. */
+export function isUnready({ spec, status }: KubeObject): boolean {
+  const isLasting = (spec?.restartPolicy ?? "Always") === "Always";
+  return isLasting && findCondition(status?.conditions, "Ready")?.status === "False";
+}
+
+/** False if a pod has no problem, whatever the state of its workload and its node. */
+export function isSuspect(pod: KubeObject): boolean {
+  const state = stateOf(pod);
+  return state === "Running" ? isUnready(pod) : state !== "Succeeded";
 }
 
 /** Ready and wanted pods; null for kinds without replicas. */
@@ -108,6 +141,20 @@ export function replicasOf({ kind, spec, status }: KubeObject) {
   }
   if (kind !== "Deployment" && kind !== "StatefulSet" && kind !== "ReplicaSet") return null;
   return { ready: status?.readyReplicas ?? 0, wanted: spec?.replicas ?? 1 };
+}
+
+/**
+ * True if a controller should create a pod, and has not. Unlike a Deployment, a StatefulSet or
+ * DaemonSet reports the reason only in an Event.
+ */
+export function lacksPods({ kind, spec, status }: KubeObject): boolean {
+  if (kind === "DaemonSet") return status?.currentNumberScheduled < status?.desiredNumberScheduled;
+  if (kind !== "StatefulSet") return false;
+  const created = status?.replicas ?? 0;
+  // By default, it waits with the next pod until the earlier ones are ready.
+  const isWaiting = spec?.podManagementPolicy !== "Parallel" &&
+    created > (status?.readyReplicas ?? 0);
+  return created < (spec?.replicas ?? 1) && !isWaiting;
 }
 
 interface Fault extends Pick<Problem, "sinceMillis"> {
@@ -145,18 +192,33 @@ export function isOutdated({ metadata }: KubeObject, workload: KubeObject | unde
     Number(metadata.name?.split("-").at(-1)) >= partition;
 }
 
+/** All nodes, also by name. */
+interface Nodes {
+  readonly all: readonly NodeTraits[];
+  readonly byName: ReadonlyMap<string, NodeTraits>;
+}
+
 /** Unlike a ReplicaSet, a StatefulSet does not replace a pod that is still terminating. */
-function faultOfTerminating(pod: KubeObject, nodes: readonly NodeTraits[]): Fault | null {
+function faultOfTerminating(pod: KubeObject, nodes: Nodes): Fault | null {
   if (workloadNameOf(pod.metadata).kind !== "StatefulSet") return null;
-  const node = nodes.find(({ name }) => name === pod.spec?.nodeName);
-  if (!node?.taints?.some(({ key }) => key === "node.kubernetes.io/unreachable")) return null;
+  const node = nodes.byName.get(pod.spec?.nodeName);
+  if (!node?.taints?.some(({ key }) => key === UNREACHABLE)) return null;
   const { name = "" } = pod.metadata;
   const cause = `${name} is replaced only when node ${node.name} returns or is deleted`;
   const time = since(findCondition(pod.status?.conditions, "Ready"));
   return { ...time, state: "terminating", cause, remedy: { kind: "describe", pod: name } };
 }
 
-function faultOfPod(pod: KubeObject, nodes: readonly NodeTraits[]): Fault | null {
+/** Why a pod's node runs no pods; "" if it does, or if that is unknown. */
+function nodeCause({ spec }: KubeObject, { byName }: Nodes): string {
+  if (!spec?.nodeName || byName.size === 0) return "";
+  const node = byName.get(spec.nodeName);
+  if (node === undefined) return `node ${spec.nodeName} does not exist`;
+  const hasFailed = node.taints?.some(({ key }) => FAILED_NODE_TAINTS.includes(key));
+  return hasFailed ? `node ${node.name} is not ready` : "";
+}
+
+function faultOfPod(pod: KubeObject, nodes: Nodes): Fault | null {
   const { metadata: { name = "", deletionTimestamp }, status } = pod;
   if (deletionTimestamp !== undefined) return faultOfTerminating(pod, nodes);
   const waiting = waitingOf(pod);
@@ -166,13 +228,58 @@ function faultOfPod(pod: KubeObject, nodes: readonly NodeTraits[]): Fault | null
     const cause = kind === "logs" ? "" : waiting.message ?? "";
     return { ...time, state: `in ${waiting.reason}`, cause, remedy: { kind, pod: name } };
   }
-  const cause = pendingCause(pod, nodes);
+  const cause = pendingCause(pod, nodes.all);
   if (cause !== "") {
     const time = since(findCondition(status.conditions, "PodScheduled"));
     return { ...time, state: "pending", cause, remedy: { kind: "explain", pod: name } };
   }
-  if (status?.phase !== "Failed") return null;
-  return { state: "failed", cause: status.reason ?? "", remedy: { kind: "describe", pod: name } };
+  const remedy = { kind: "describe", pod: name } as const;
+  if (status?.phase === "Failed") return { state: "failed", cause: status.reason ?? "", remedy };
+  if (!isSuspect(pod)) return null;
+  const ready = findCondition(status?.conditions, "Ready");
+  const ofNode = nodeCause(pod, nodes);
+  if (status?.phase === "Running") {
+    const reported = ready?.message ?? ready?.reason ?? "";
+    return { ...since(ready), state: NOT_READY, cause: ofNode || reported, remedy };
+  }
+  return ofNode === "" ? null : { state: "pending", cause: ofNode, remedy };
+}
+
+/** @param events by the UID of their object */
+function faultsOfCreation(
+  workload: KubeObject,
+  events: ReadonlyMap<string | undefined, readonly KubeObject[]>,
+): Fault[] {
+  const own = lacksPods(workload) ? events.get(workload.metadata.uid) : undefined;
+  if (own === undefined) return [];
+  const last = own.reduce((a, b) => b.lastTimestamp > a.lastTimestamp ? b : a);
+  return [{ state: "can't create pods", cause: last.message ?? "", remedy: { kind: "events" } }];
+}
+
+/** The Jobs of CronJobs that have failed before a later run has ended. */
+function supersededJobs(objects: ReadonlyMap<string, KubeObject>): Set<KubeObject> {
+  const failed = [...objects.values()].filter(({ kind, metadata, status }) =>
+    kind === "Job" && workloadNameOf(metadata).kind === "CronJob" &&
+    isConditionTrue(status?.conditions, "Failed")
+  );
+  const failedAt = ({ status }: KubeObject) =>
+    findCondition(status.conditions, "Failed")?.lastTransitionTime ?? "";
+  const superseded = new Set(failed);
+  const byCronJob = Map.groupBy(failed, (job) => formatWorkload(workloadNameOf(job.metadata)));
+  for (const [cronJob, jobs] of byCronJob) {
+    const last = jobs.reduce((a, b) => failedAt(b) > failedAt(a) ? b : a);
+    // The CronJob has this time also after it has deleted the successful Job.
+    const succeededAt = objects.get(cronJob)?.status?.lastSuccessfulTime ?? "";
+    if (succeededAt <= failedAt(last)) superseded.delete(last);
+  }
+  return superseded;
+}
+
+/** The number of pods that should be ready, and are not. */
+export function shortageOf(workload: KubeObject | undefined): number {
+  if (workload === undefined || workload.metadata.deletionTimestamp !== undefined) return 0;
+  const { ready = 0, wanted = 0 } = replicasOf(workload) ?? {};
+  return Math.max(0, wanted - ready);
 }
 
 const PAUSED: Fault = {
@@ -186,18 +293,25 @@ interface Found {
   readonly faults: (Fault & { readonly count: number })[];
 }
 
-export function workloadProblems({ nodes, pods, workloads }: WorkloadFacts) {
+export function workloadProblems({ events = [], nodes: all, pods, workloads }: WorkloadFacts) {
+  const nodes = { all, byName: new Map(all.map((node) => [node.name, node])) };
+  const eventsByUid = Map.groupBy(events, ({ involvedObject }) => involvedObject?.uid);
   const found = new Map<string, Found>();
-  const add = (workload: WorkloadName, fault: Fault, count: number) => {
+  const entryOf = (workload: WorkloadName): Found => {
     const key = formatWorkload(workload);
     if (!found.has(key)) found.set(key, { workload, faults: [] });
-    found.get(key)!.faults.push({ ...fault, count });
+    return found.get(key)!;
   };
+  const add = (workload: WorkloadName, fault: Fault, count: number) =>
+    entryOf(workload).faults.push({ ...fault, count });
   const objects = new Map<string, KubeObject>();
   for (const object of workloads) {
     const { kind = "", metadata: { name = "", namespace = "" } } = object;
-    objects.set(formatWorkload({ kind, name, namespace }), object);
-    for (const fault of faultsOf(object)) add({ kind, name, namespace }, fault, 0);
+    const workload = { kind, name, namespace };
+    objects.set(formatWorkload(workload), object);
+    if (shortageOf(object) > 0) entryOf(workload);
+    const faults = [...faultsOf(object), ...faultsOfCreation(object, eventsByUid)];
+    for (const fault of faults) add(workload, fault, 0);
   }
   for (const { count, pod } of pods) {
     const fault = faultOfPod(pod, nodes);
@@ -209,12 +323,18 @@ export function workloadProblems({ nodes, pods, workloads }: WorkloadFacts) {
       isOutdated(pod, objects.get(formatWorkload(owner)));
     add(owner, isHeld ? outdated : fault, count);
   }
+  const superseded = supersededJobs(objects);
   for (const [key, { faults }] of found) {
-    if (objects.get(key)?.spec?.paused === true) faults.unshift({ ...PAUSED, count: 0 });
+    const object = objects.get(key);
+    if (object === undefined) continue;
+    // The failed attempts of a Job that has succeeded need no attention.
+    const isOver = superseded.has(object) || isConditionTrue(object.status?.conditions, "Complete");
+    // The additional pods of a rollout need some time to become ready.
+    const isSurge = shortageOf(object) === 0 && faults.every(({ state }) => state === NOT_READY);
+    if (isOver || isSurge) found.delete(key);
+    else if (object.spec?.paused === true) faults.unshift({ ...PAUSED, count: 0 });
   }
   return [...found]
-    // The failed attempts of a Job that has succeeded need no attention.
-    .filter(([key]) => !isConditionTrue(objects.get(key)?.status?.conditions, "Complete"))
     .map(([key, one]) => problemOf(one, objects.get(key)))
     .sort((a, b) => a.rank - b.rank || b.count - a.count || (a.what < b.what ? -1 : 1))
     .map(({ count: _count, rank: _rank, ...problem }): WorkloadProblem => problem);
@@ -230,7 +350,10 @@ function problemOf({ faults, workload }: Found, object: KubeObject | undefined) 
       return workload.kind === "Pod" ? state : `${count} pod${count === 1 ? "" : "s"} ${state}`;
     });
   const hasNone = replicas !== null && replicas.ready === 0 && replicas.wanted > 0;
-  const facts = [...hasNone ? ["no pod ready"] : [], ...own.map(({ state }) => state), ...ofPods];
+  const facts = [...own.map(({ state }) => state), ...ofPods];
+  const shortage = shortageOf(object);
+  if (hasNone) facts.unshift("no pod ready");
+  else if (shortage > sum(faults)) facts.unshift(`${replicas!.ready} of ${replicas!.wanted} ready`);
   const all = [...new Set(faults.map(({ cause }) => cause))].filter((cause) => cause !== "");
   const more = all.length > MAX_CAUSES ? [`${all.length - MAX_CAUSES} more causes`] : [];
   const causes = [...all.slice(0, MAX_CAUSES), ...more];
@@ -238,9 +361,10 @@ function problemOf({ faults, workload }: Found, object: KubeObject | undefined) 
   const remedies = [
     ...Map.groupBy([...faults.slice(own.length), ...own], ({ remedy }) => remedy.kind).values(),
   ].map(([{ remedy }]) => remedy);
+  if (remedies.length === 0) remedies.push({ kind: "events" });
   const times = faults.flatMap(({ sinceMillis }) => sinceMillis ?? []);
   const isDown = hasNone || own.some(({ state }) => state === "failed");
-  const isPast = faults.every(({ state }) => state === "failed");
+  const isPast = shortage === 0 && faults.every(({ state }) => state === "failed");
   return {
     ...{ workload, facts, causes, remedies, isDown, count: sum(faults) },
     ...times.length > 0 ? { sinceMillis: times.reduce((a, b) => Math.min(a, b)) } : {},

@@ -65,14 +65,15 @@ Deno.test("each workload has one problem with its cause and remedies, the worst 
   });
   assert.deepEqual(problems.map(({ what }) => what), [
     "Deployment shop/search: no pod ready, 1 pod in CrashLoopBackOff",
+    "Deployment shop/starting: no pod ready",
     "Deployment shop/checkout: rollout stuck, 6 pods pending, no node has disk=nvme",
-    "Deployment shop/pay: can't create pods, quota",
+    "Deployment shop/pay: 3 of 12 ready, can't create pods, quota",
     "Job shop/train: failed, DeadlineExceeded",
     `Deployment shop/cart: 1 pod pending, ${shortReasons(FULL)}`,
     "Deployment shop/evicted: 1 pod failed, Evicted",
   ]);
   assert.equal(
-    problems[1].advice,
+    problems[2].advice,
     "balsa explain pod checkout-1 --namespace shop; or kubectl rollout undo -n shop deployment/checkout",
   );
 });
@@ -160,3 +161,44 @@ Deno.test("the scheduler's message ends before the result of any PostFilter plug
     assert.equal(filterMessage(`${reasons} ${result}, preemption: not eligible.`), reasons);
   }
 });
+
+const unready = {
+  phase: "Running",
+  conditions: [{ type: "Ready", status: "False", message: "m" }],
+};
+
+function textsOf(pods: readonly KubeObject[], workloads: readonly KubeObject[]): string[] {
+  const nodes = [{ name: "a" }];
+  return workloadProblems({ pods: pods.map((pod) => ({ pod, count: 1 })), workloads, nodes })
+    .map(({ what }) => what);
+}
+
+Deno.test("a pod that is not ready is a problem, except in healthy rollouts and Jobs", () => {
+  assert.deepEqual(textsOf([pod("web", unready)], [workload("Deployment", "web", 11)]), [
+    "Deployment shop/web: 1 pod not ready, m",
+  ]);
+  assert.deepEqual(textsOf([pod("web", unready)], [workload("Deployment", "web", 12)]), []);
+  assert.deepEqual(textsOf([pod("run", unready, { restartPolicy: "Never" }, "Job")], []), []);
+  assert.deepEqual(textsOf([pod("web", {}, { nodeName: "a" })], []), []);
+  assert.deepEqual(textsOf([pod("web", {}, { nodeName: "b" })], []), [
+    "Deployment shop/web: 1 pod pending, node b does not exist",
+  ]);
+});
+
+Deno.test("only the last failure of a CronJob counts, until a run succeeds", () => {
+  const owned = pod("nightly", {}, {}, "CronJob").metadata;
+  const jobs = ["01", "03"].map((day) => ({
+    kind: "Job",
+    metadata: { ...owned, name: `run-${day}` },
+    status: { conditions: [{ type: "Failed", status: "True", lastTransitionTime: timeOf(day) }] },
+  }));
+  const pods = [pod("run-01", { phase: "Failed" }, {}, "Job")];
+  const after = (day: string) => {
+    const status = { lastSuccessfulTime: timeOf(day) };
+    return textsOf(pods, [...jobs, { ...workload("CronJob", "nightly", 0), status }]);
+  };
+  assert.deepEqual(after("02"), ["Job shop/run-03: failed"]);
+  assert.deepEqual(after("04"), []);
+});
+
+const timeOf = (day: string) => `2026-01-${day}T00:00:00Z`;

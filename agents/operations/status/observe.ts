@@ -6,6 +6,7 @@ import type { Problem } from "../../api/diagnose.ts";
 import type { KubeObject } from "../../api/meta.ts";
 import {
   apiServices,
+  cronJobs,
   daemonSets,
   deployments,
   endpointSlices,
@@ -33,6 +34,7 @@ import { readVersion, withVersionAccess } from "../storage_version/change.ts";
 import { NAMESPACE, reportOf, serverReports } from "../upgrade/mailbox.ts";
 import type { Report } from "../upgrade/orders.ts";
 import { Digest, type DigestOptions } from "./digest.ts";
+import { observeFailedCreations } from "./failed_creations.ts";
 import { observeKeptObjects } from "./kept_objects.ts";
 import { keptVolumes } from "./kept_volumes.ts";
 import { observeLimits } from "./observe_limits.ts";
@@ -80,7 +82,7 @@ export function observeStatus(
     const ownNodes = follow(client, nodes, reduceNode);
     const ownPods = follow(client, pods, reducePod);
     const nodeLeases = follow(client, leases, reduceLease, "kube-node-lease");
-    const workloads = [deployments, statefulSets, daemonSets, jobs]
+    const workloads = [deployments, statefulSets, daemonSets, jobs, cronJobs]
       .map((resource) => follow(client, resource, (one) => ({ ...one, kind: resource.kind })));
     const volumes = follow(client, persistentVolumes);
     const aggregated = follow(client, apiServices);
@@ -98,6 +100,7 @@ export function observeStatus(
     const storage = remember(CLOCKS_MILLIS, () => observeStorage(dataDir));
     const kept = remember(CLOCKS_MILLIS, () => observeKeptObjects(client));
     const refusals = remember(CLOCKS_MILLIS, () => observeWaiting(client, ownNodes.list()));
+    const creations = remember(CLOCKS_MILLIS, () => observeFailedCreations(client, workloads));
     const manifests = remember(CLOCKS_MILLIS, () => listRecords(client).catch(() => []));
     const paths = remember(PATHS_MILLIS, () => observePaths(dataDir));
     try {
@@ -117,6 +120,7 @@ export function observeStatus(
           keptVolumes: keptVolumes(listed, volumes.list()),
           volumesDirectories: volumesDirectories(listed, volumes.list()),
           workloads: workloads.flatMap((digest) => digest.list()),
+          failedCreations: await creations(),
           apiServices: aggregated.list(),
           ...times,
           ...await observeLimits(dataDir, urls),

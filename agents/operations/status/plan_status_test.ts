@@ -198,7 +198,7 @@ Deno.test("a StatefulSet whose pod can't terminate on a failed node is a problem
     "StatefulSet default/db: no pod ready, 1 pod terminating, " +
     "db-0 is replaced only when node lost returns or is deleted",
   ]);
-  assert.deepEqual(problemsOf("StatefulSet", "one"), []);
+  assert.deepEqual(problemsOf("StatefulSet", "one"), ["StatefulSet default/db: no pod ready"]);
   assert.deepEqual(problemsOf("ReplicaSet", "lost"), []);
 });
 

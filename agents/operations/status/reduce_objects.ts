@@ -2,16 +2,17 @@
 import { stateOf } from "../../api/diagnose.ts";
 import type { KubeObject } from "../../api/meta.ts";
 import type { Pod } from "../../api/types.ts";
+import { isUnready } from "../../api/workload_problems.ts";
 import { statusesOf } from "../../kubelet/status/container_status.ts";
 
 /** All pods that have succeeded are equal here, so they share this object. */
 const SUCCEEDED: KubeObject = { metadata: {}, status: { phase: "Succeeded" } };
 
-/** @returns null for a pod that is Running, and has no waiting container */
+/** @returns null for a pod that is Running and ready, and has no waiting container */
 export function reducePod(pod: KubeObject): KubeObject | null {
   const state = stateOf(pod);
   const isWaiting = statusesOf(pod as Pod).some(({ state }) => state?.waiting !== undefined);
-  if (state === "Running" && !isWaiting) return null;
+  if (state === "Running" && !isWaiting && !isUnready(pod)) return null;
   if (state === "Succeeded" && !isWaiting) return SUCCEEDED;
   const { deletionTimestamp, labels, name, namespace, ownerReferences } = pod.metadata;
   const metadata = { deletionTimestamp, labels, name, namespace, ownerReferences };
