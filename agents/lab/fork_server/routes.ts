@@ -16,7 +16,7 @@ import { adviseResilience } from "../advise/resilience/resilience.ts";
 import { adviseStart } from "../advise/start/start.ts";
 import { diffImages, reportDiff } from "../fork/diff.ts";
 import { ADVANCE_RULE, formatPassed, parseAdvance } from "../fork/duration.ts";
-import type { Fork } from "../fork/fork.ts";
+import { Fork } from "../fork/fork.ts";
 import { ROUTES } from "../fork/fork_files.ts";
 import { type Image, withoutEvents } from "../cluster/image.ts";
 import type { OpenQuestions } from "./open_questions.ts";
@@ -94,7 +94,7 @@ const route = routerOf<Call, unknown>({
     const id = new URLSearchParams(query).get("id");
     return await questions.ask(
       { fork, id },
-      (signal) => advise(fork, topic as Topic, jsonOf(body), signal),
+      (signal) => advise(fork, topic as Topic, jsonOf(body), signal, subject.name),
     );
   },
   "DELETE /questions/:id": ({ forks }, { id }) => forks.questions.cancel(id),
@@ -144,6 +144,7 @@ async function diff(
 
 /**
  * Answers a question about the current state of a fork, which stays as it is.
+ * @param name of the fork, for the title; null = the fork represents its original
  * Errors: rejects with ApiError.
  */
 export async function advise(
@@ -151,9 +152,11 @@ export async function advise(
   topic: Topic,
   body: unknown,
   signal?: AbortSignal,
+  name: string | null = null,
 ): Promise<object> {
   const image = withoutEvents(await fork.image());
-  const copy = Object.assign(fork.from(image), { signal });
+  const origin = name === null ? fork.origin : { ...fork.origin, source: `fork ${name}` };
+  const copy = Object.assign(new Fork(origin, image, fork.pkiDirectory), { signal });
   switch (topic) {
     case "nodes": {
       const { prices: text, ...question } = checked(QUESTIONS.nodes, body);
