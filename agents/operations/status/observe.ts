@@ -7,6 +7,7 @@ import type { KubeObject } from "../../api/meta.ts";
 import { HEALTHY_FIELD } from "../../api/kinds/pod/healthy.ts";
 import {
   apiServices,
+  cronJobs,
   daemonSets,
   deployments,
   endpointSlices,
@@ -34,6 +35,7 @@ import { readVersion, withVersionAccess } from "../storage_version/change.ts";
 import { NAMESPACE, reportOf, serverReports } from "../upgrade/mailbox.ts";
 import type { Report } from "../upgrade/orders.ts";
 import { Digest, type DigestOptions } from "./digest.ts";
+import { observeFailedCreations } from "./failed_creations.ts";
 import { observeKeptObjects } from "./kept_objects.ts";
 import { keptVolumes } from "./kept_volumes.ts";
 import { observeLimits } from "./observe_limits.ts";
@@ -81,7 +83,7 @@ export function observeStatus(
     const ownNodes = follow(client, nodes, reduceNode);
     const ownPods = follow(client, pods, reducePod, { fieldSelector: `${HEALTHY_FIELD}=false` });
     const nodeLeases = follow(client, leases, reduceLease, { namespace: "kube-node-lease" });
-    const workloads = [deployments, statefulSets, daemonSets, jobs]
+    const workloads = [deployments, statefulSets, daemonSets, jobs, cronJobs]
       .map((resource) => follow(client, resource, (one) => ({ ...one, kind: resource.kind })));
     const volumes = follow(client, persistentVolumes);
     const aggregated = follow(client, apiServices);
@@ -99,6 +101,7 @@ export function observeStatus(
     const storage = remember(CLOCKS_MILLIS, () => observeStorage(dataDir));
     const kept = remember(CLOCKS_MILLIS, () => observeKeptObjects(client));
     const refusals = remember(CLOCKS_MILLIS, () => observeWaiting(client, ownNodes.list()));
+    const creations = remember(CLOCKS_MILLIS, () => observeFailedCreations(client, workloads));
     const manifests = remember(CLOCKS_MILLIS, () => listRecords(client).catch(() => []));
     const podCount = remember(0, () => countPods(client));
     const paths = remember(PATHS_MILLIS, () => observePaths(dataDir));
@@ -123,6 +126,7 @@ export function observeStatus(
           keptVolumes: keptVolumes(listed, volumes.list()),
           volumesDirectories: volumesDirectories(listed, volumes.list()),
           workloads: workloads.flatMap((digest) => digest.list()),
+          failedCreations: await creations(),
           apiServices: aggregated.list(),
           ...times,
           ...await observeLimits(dataDir, urls),
