@@ -22,7 +22,7 @@ Study schedulers and policies:
   simulate    Compare policies on a workload, in virtual time
   experiment  Run comparisons that others can reproduce
 Other commands, which balsa help all describes:
-  server, agent, check, install, uninstall, cleanup, config, envtest
+  server, agent, check, install, uninstall, cleanup, config, manifests, envtest
   token, member, certificate, secrets-encrypt, storage-version, trace, record
   apiserver, controller-manager, scheduler, kubelet, kube-proxy, dns, ingress
 

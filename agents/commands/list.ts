@@ -146,6 +146,14 @@ export const COMMANDS: CommandList = {
       return { command: validateCommand(COMMANDS) };
     },
   },
+  "manifests list": {
+    summary: "List the manifests and charts that the cluster has stored",
+    load: () => import("./manifests/list.ts"),
+  },
+  "manifests extract": {
+    summary: "Write the cluster's manifests and charts to a directory",
+    load: () => import("./manifests/extract.ts"),
+  },
   "snapshot save": {
     summary: "Save a whole cluster to one encrypted file",
     load: () => import("./snapshot/save.ts"),

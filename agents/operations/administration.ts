@@ -13,7 +13,6 @@ import { createHttpsClient } from "../client/https.ts";
 import { StartupError } from "../machine/startup_error.ts";
 import { readKubeconfig } from "../start/processes/component.ts";
 import { findDataDirectory } from "./data_directory.ts";
-import { forgetRecords } from "../addons/manifests/record_store.ts";
 import { forgetServer } from "../start/server_pods/forget_server.ts";
 import { isStoreRunning, storeSocket } from "../start/datastore/store_socket.ts";
 import { grantAgents } from "../start/server/agent_rights.ts";
@@ -130,10 +129,7 @@ export async function removeMember(dataDir: string, name: string): Promise<void>
   const request = { kind: "remove", id: found.id } as const;
   membersOf(await askGroup(localStore(dataDir), request, storePorts()));
   // A server that removed itself does not respond any more; its pods are deleted with its node.
-  await administer(dataDir, async ({ client }) => {
-    await forgetServer(client, found.name);
-    await forgetRecords(client, found.name);
-  }).catch(() => {});
+  await administer(dataDir, ({ client }) => forgetServer(client, found.name)).catch(() => {});
 }
 
 function localStore(dataDir: string) {

@@ -191,6 +191,7 @@ async function start(
 function stoppingFirst(api: ApiServer, stop: () => void): ApiServer {
   return {
     port: api.port,
+    ownSecrets: api.ownSecrets,
     handler: api.handler,
     get pki() {
       return api.pki;

@@ -19,6 +19,7 @@ import type { ServingConfig } from "./api_server.ts";
 import {
   addonControllers,
   ADDONS,
+  type Deployer,
   provideHelmCharts,
   recordSetup,
   runHelmCharts,
@@ -47,6 +48,7 @@ export interface ComponentDeps {
   readonly clientOf: (component: string) => Client;
   readonly clientAs: (user: UserInfo) => Client;
   readonly informerPool: InformerPool;
+  readonly deployer: Deployer;
   readonly log: Log;
 }
 
@@ -91,8 +93,9 @@ export const COMPONENTS: readonly Component[] = [
 ];
 
 async function startControllers(
-  { api, clientAs, clientOf, config, informerPool, isCallingWebhook, log, url }: ComponentDeps,
+  deps: ComponentDeps,
 ): Promise<RunningComponent> {
+  const { api, clientAs, clientOf, config, informerPool, isCallingWebhook, log, url } = deps;
   const caPem = api.pki.ca.certificate;
   const { controllers } = config;
   const client = clientOf("kube-controller-manager");
@@ -131,6 +134,7 @@ async function startControllers(
     clock: systemClock,
     log,
     directory: join(config.dataDir, "helm"),
+    charts: deps.deployer.charts,
     access: () => ({ server: url, ca: api.pki.ca.certificate, client: api.pki.admin }),
   });
   return {

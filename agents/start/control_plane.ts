@@ -8,6 +8,7 @@ import { InformerPool } from "../client/informer_pool.ts";
 import { systemClock } from "../machine/clock.ts";
 import { markRunning } from "../machine/turns/watchdog.ts";
 import { countRequests } from "../runtime/serving/client_metrics.ts";
+import { createDeployer, type Deployer } from "./addons/control_plane.ts";
 import type { ServingDeps, StartedServer } from "./api_server.ts";
 import type { Starting } from "./cluster.ts";
 import {
@@ -32,6 +33,7 @@ import type { Step } from "./progress.ts";
 export interface RunningPlane extends NodesContext, Pick<StartedServer, "onAuthority"> {
   readonly api: StartedServer["api"];
   readonly datastore: Datastore;
+  readonly deployer: Deployer;
   /** The connection data of the administrator. */
   readonly access: () => KubeconfigOptions;
   /** By `healthName`, the problem of each component; null = it runs. */
@@ -95,9 +97,12 @@ export async function startApiServer(
   if (config.datastoreEndpoint.length > 0) {
     await noteDatastore(config, (await readStoredCluster(datastore.store))?.uid);
   }
+  const clients = clientsOf(server);
+  const access = { client: clients.clientOf("manifests"), secrets: api.ownSecrets, log };
   return {
     ...{ api, onAuthority, onRenewal },
-    ...clientsOf(server),
+    ...clients,
+    deployer: createDeployer(config.dataDir, access),
     ...{ datastore, health, componentMetrics, kubelets, log, apiUrl: url, clock: systemClock },
     informerPool: new InformerPool(),
     access: () => ({ server: url, ca: api.pki.ca.certificate, client: api.pki.admin }),

@@ -1,11 +1,11 @@
 /** The parts that maintain a server's own objects, once its control plane runs. */
 import { writeAtStart } from "../client/write_at_start.ts";
-import { startManifests } from "./addons/control_plane.ts";
 import type { Starting } from "./cluster.ts";
 import type { RunningPlane } from "./control_plane.ts";
 import { labelControlPlane } from "./control_plane_label.ts";
 import { removeLocalPrograms } from "./node/local_programs.ts";
 import { renewGrants } from "./server/agent_rights.ts";
+import { runWhileLeading } from "./server/leading.ts";
 import { type ServerNode, showServer } from "./server_pods/run_server_pods.ts";
 
 /** Removes the node that an earlier start had for its local programs. */
@@ -45,16 +45,22 @@ export function showControlPlane(
 }
 
 /**
- * Applies the manifests, and starts the command's operations.
+ * Submits and applies the manifests, and starts the command's operations. The manifests have a Lease
+ * of their own, so that they are also applied beside an external controller manager.
  * @param serverName null = `balsa up`
  */
 export async function startOperations(
   { config, log, logs, parts }: Starting,
-  { clientOf }: RunningPlane,
+  { clientOf, clock, datastore, deployer }: RunningPlane,
   serverName: string | null,
 ): Promise<void> {
-  const context = { name: serverName, clientOf, log };
-  parts.push({ name: "manifests", stop: await startManifests(config.dataDir, context) });
-  const logged = { ...context, log: logs.of("kube-apiserver", log) };
+  parts.push({ name: "submitter", stop: await deployer.submit(serverName ?? "") });
+  const lease = { client: clientOf("manifests"), clock, log, name: "balsa-manifests" };
+  const stop = serverName === null ? deployer.apply() : runWhileLeading(
+    { ...lease, identity: serverName, isAlone: datastore.isOnlyServer },
+    () => Promise.resolve({ stop: deployer.apply() }),
+  );
+  parts.push({ name: "manifests", stop });
+  const logged = { name: serverName, clientOf, log: logs.of("kube-apiserver", log) };
   for (const { name, start } of config.operations) parts.push({ name, stop: await start(logged) });
 }

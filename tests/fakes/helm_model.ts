@@ -36,9 +36,9 @@ class Failure extends Error {}
 
 /** @returns rejects if the client fails with another error than ApiError, like a killed process */
 export function modelOfHelm(major: 3 | 4, client: Client, nowMillis: () => number): Helm {
-  return async (call) => {
+  return async (call, _uid, onOutput) => {
     const command = new Command(major, client, call, new Date(nowMillis()).toISOString());
-    const message = await messageOf(command.run());
+    const message = await messageOf(command.run(onOutput));
     return message === null ? null : { reason: "HelmFailed", message };
   };
 }
@@ -65,12 +65,12 @@ class Command {
     this.#namespace = this.#flags("namespace")[0];
   }
 
-  async run(): Promise<void> {
+  async run(onOutput?: (text: string) => void): Promise<void> {
     const query = { namespace: this.#namespace, labelSelector: revisionsOf(this.#name) };
     const history = inOrder((await this.client.list(secrets, query)).items)
       .map((one) => ({ ...decode(one), labels: one.metadata.labels }) as Stored);
     const [verb] = this.call.args;
-    if (verb === "install") await this.#install(history.at(-1));
+    if (verb === "install") await this.#install(history.at(-1), onOutput);
     else if (verb === "upgrade") await this.#upgrade(history);
     else await this.#uninstall(history);
   }
@@ -80,13 +80,14 @@ class Command {
       .map((one) => one.slice(name.length + 3));
   }
 
-  async #install(last: Stored | undefined): Promise<void> {
+  async #install(last: Stored | undefined, onOutput?: (text: string) => void): Promise<void> {
     const isFree = last === undefined ||
       (last.info.status === "failed" && this.call.args.includes("--replace"));
     if (!isFree) throw new Failure("cannot reuse a name that is still in use");
     const release = this.#render(last?.version ?? 0, {}, "pending-install");
     const objects = objectsOf(release);
     const adopted = await this.#adopt(objects);
+    if (this.#flags("dry-run").length > 0) return onOutput?.(JSON.stringify(release));
     await this.#create(release);
     await this.#attempt(release, "Release", async () => {
       await this.#runHooks(release, "pre-install", "failed pre-install");

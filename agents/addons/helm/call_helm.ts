@@ -5,6 +5,7 @@ import { formatKubeconfig } from "../../pki/kubeconfig.ts";
 import type { Clock } from "../../machine/clock.ts";
 import { resetOomScoreAdj } from "../../machine/oom_score_adj.ts";
 import { type HelmCall, HOOKS_CHART, PACKED, STATIC_URL } from "./helm_calls.ts";
+import type { StoredCharts } from "./stored_charts.ts";
 
 /** A process that runs longer usually waits, for a hook or a download. */
 const HEAD_START_MILLIS = 3_000;
@@ -13,8 +14,10 @@ const ERROR_OF_HELM_3 = /^Error: unknown flag: --(force-conflicts|server-side)/;
 
 export interface HelmDeps {
   readonly clock: Clock;
-  /** Directory for helm's files. Its `static/` has the charts that k3s serves at `STATIC_URL`. */
+  /** Directory for helm's files. */
   readonly directory: string;
+  /** Has the charts that k3s serves at `STATIC_URL`. */
+  readonly charts: Pick<StoredCharts, "fetch">;
   /** Returns the connection data for helm. */
   readonly access: () => Parameters<typeof formatKubeconfig>[0];
 }
@@ -24,8 +27,15 @@ export interface HelmFailure {
   readonly message: string;
 }
 
-/** @returns null if helm succeeded */
-export type Helm = (call: HelmCall, chartUid: string) => Promise<HelmFailure | null>;
+/**
+ * @param onOutput receives the standard output if helm succeeds
+ * @returns null if helm succeeded
+ */
+export type Helm = (
+  call: HelmCall,
+  chartUid: string,
+  onOutput?: (text: string) => void,
+) => Promise<HelmFailure | null>;
 
 /**
  * A process starts when the previous one has ended or had its head start. So many charts don't
@@ -34,35 +44,46 @@ export type Helm = (call: HelmCall, chartUid: string) => Promise<HelmFailure | n
  */
 export function createHelm(deps: HelmDeps, signal: AbortSignal): Helm {
   let last = Promise.resolve();
-  return async (call, chartUid) => {
+  return async (call, chartUid, onOutput) => {
     const previous = last;
     const next = Promise.withResolvers<void>();
     last = next.promise;
     await previous;
     const cancel = deps.clock.after(HEAD_START_MILLIS, next.resolve);
     const chartPath = resolve(deps.directory, `${chartUid}${call.packed === null ? "" : ".tgz"}`);
+    const removeChart = () => Deno.remove(chartPath, { recursive: true }).catch(() => {});
+    const run = { chartPath, onOutput, signal };
     try {
       signal.throwIfAborted();
+      await removeChart();
+      const url = call.args.at(-1)!;
+      const message = url.startsWith(STATIC_URL) ? await deps.charts.fetch(url, chartPath) : null;
+      if (message !== null) return { reason: "HelmFailed", message };
       const args = call.args.toSpliced(1, 0, ...call.helm4Flags);
-      const failure = await callHelm({ ...call, args }, chartPath, deps, signal);
+      const failure = await callHelm({ ...call, args }, run, deps);
       if (call.helm4Flags.length === 0 || !ERROR_OF_HELM_3.test(failure?.message ?? "")) {
         return failure;
       }
-      return await callHelm(call, chartPath, deps, signal);
+      return await callHelm(call, run, deps);
     } finally {
       cancel();
       next.resolve();
-      await Deno.remove(chartPath, { recursive: true }).catch(() => {});
+      await removeChart();
     }
   };
 }
 
-/** @param chartPath for a chart that is not a file yet */
+interface Run {
+  /** The place for a chart that is not a file yet. */
+  readonly chartPath: string;
+  readonly onOutput: ((text: string) => void) | undefined;
+  readonly signal: AbortSignal;
+}
+
 async function callHelm(
   { args, packed, values }: HelmCall,
-  chartPath: string,
+  { chartPath, onOutput, signal }: Run,
   { access, directory }: HelmDeps,
-  signal: AbortSignal,
 ): Promise<HelmFailure | null> {
   const home = resolve(directory);
   await Deno.mkdir(home, { recursive: true, mode: 0o700 });
@@ -72,23 +93,23 @@ async function callHelm(
     await Deno.writeFile(chartPath, Uint8Array.fromBase64(packed), { mode: 0o600 });
   }
   if (args.includes(HOOKS_CHART)) await writeHooksChart(chartPath);
-  const withPath = (one: string) => {
-    if (one === PACKED || one === HOOKS_CHART) return chartPath;
-    return one.startsWith(STATIC_URL) ? join(home, "static", one.slice(STATIC_URL.length)) : one;
-  };
+  const withPath = (one: string) =>
+    one === PACKED || one === HOOKS_CHART || one.startsWith(STATIC_URL) ? chartPath : one;
   try {
     const child = new Deno.Command("helm", {
       args: args.map(withPath),
       env: { KUBECONFIG: kubeconfig, HOME: home },
       stdin: "piped",
-      stdout: "null",
+      stdout: onOutput === undefined ? "null" : "piped",
       stderr: "piped",
       signal,
     }).spawn();
     resetOomScoreAdj(child);
     const input = new Blob([values]).stream().pipeTo(child.stdin).catch(() => {});
-    const { signal: killedBy, stderr, success } = await child.output();
+    const output = await child.output();
+    const { signal: killedBy, stderr, success } = output;
     await input;
+    if (success) onOutput?.(new TextDecoder().decode(output.stdout));
     if (success) return null;
     signal.throwIfAborted();
     if (killedBy !== null) {

@@ -146,6 +146,12 @@ export function deployCall(
   };
 }
 
+/** Prints the release that an installation would create, with its hooks. */
+export function renderCall(declaration: Declaration): HelmCall {
+  const call = deployCall(declaration, "install", false);
+  return { ...call, args: call.args.toSpliced(1, 0, "--dry-run=server", "--output=json") };
+}
+
 /**
  * helm has no command that runs only some hooks of a release, so they get a temporary release.
  * @param hooks their rendered manifests
@@ -156,6 +162,7 @@ export function hooksCall(
   hooks: readonly string[],
 ): HelmCall {
   const flags = declaration.args.filter((one) => /^--(namespace|timeout)=/.test(one));
+  if (declaration.createNamespace) flags.push("--create-namespace");
   return {
     args: ["install", ...flags, "--values=-", "--", hooksReleaseOf(chart), HOOKS_CHART],
     helm4Flags: clientSideFlags(declaration),

@@ -91,6 +91,8 @@ function describe(step: Step): string {
       const changes = [step.patches && "fields", step.deletes && "objects"].filter(Boolean);
       return `${step.isOptional ? "try to " : ""}undo ${changes.join(" and ")} of ${step.from}`;
     }
+    case "preInstall":
+      return "run pre-install hooks";
     case "protect":
       return step.isOptional ? "try to protect" : "protect";
     case "report":

@@ -21,6 +21,16 @@ const RESOLVES: ReadonlyMap<string, RegExp> = new Map([
   ["networking.k8s.io/ServiceCIDR", /range of valid IPs/],
 ]);
 
+/** The rejections of an object for which the deletion of another one of its type can make room. */
+const NO_ROOM = /already allocated|exceeded quota/;
+const BINDINGS = ["ClusterRoleBinding", "RoleBinding"].map((x) => `rbac.authorization.k8s.io/${x}`);
+
+/** An object that the API server has rejected. */
+interface Failure {
+  readonly type: string;
+  readonly message: string;
+}
+
 /**
  * @param record of the file, before
  * @returns its record afterwards
@@ -42,6 +52,7 @@ export async function applyFile(
     if (error === null || !isErrorOfText(error, one, types)) continue;
     problems.push(`${placeOf(one)}: ${error.message}`);
   }
+  const failures: Failure[] = [];
   for (const one of problems.length === 0 ? due : []) {
     const options = { dryRun: false, warn: (text: string) => warn(`${placeOf(one)}: ${text}`) };
     await applyObject(client, one.object, options).then(({ metadata: { namespace = "", uid } }) => {
@@ -49,10 +60,28 @@ export async function applyFile(
       // The text gives a cluster-scoped custom object a namespace.
       if (namespace !== one.reference.namespace) entries.delete(identityOf(one.reference));
       entries.set(identityOf(entry), entry);
-    }, (error) => problems.push(`${placeOf(one)}: ${errorOf(error).message}`));
+    }, (error) => {
+      const { message } = errorOf(error);
+      problems.push(`${placeOf(one)}: ${message}`);
+      failures.push({ type: typeOf(one.reference), message });
+    });
   }
   const checksum = problems.length === 0 ? content.checksum : "";
-  return { checksum, problem: problems.join("\n"), entries: [...entries.values()] };
+  const removable = failures.length === 0 ? undefined : removableTypes(failures);
+  const problem = problems.join("\n");
+  return { ...record, checksum, problem, removable, entries: [...entries.values()] };
+}
+
+/**
+ * A rejected object might replace a removed one, which therefore stays. But a permission is revoked
+ * unless a binding is rejected, and an object is deleted if its successor waits for its place.
+ */
+function removableTypes(failures: readonly Failure[]): readonly string[] {
+  const hasBinding = failures.some(({ type }) => BINDINGS.includes(type));
+  const waiting = [...Map.groupBy(failures, ({ type }) => type)]
+    .filter(([_type, all]) => all.every(({ message }) => NO_ROOM.test(message)))
+    .map(([type]) => type);
+  return hasBinding ? waiting : [...waiting, ...BINDINGS];
 }
 
 /** An object whose namespace does not exist yet is checked in one that always does. */

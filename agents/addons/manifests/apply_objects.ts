@@ -58,7 +58,7 @@ export async function applyObject(
 }
 
 /** An apply does not own the keys that `stringData` writes, so a removed one would stay. */
-function withoutStringData(object: KubeObject): KubeObject {
+export function withoutStringData(object: KubeObject): KubeObject {
   const { stringData, ...rest } = object;
   if (typeOf(object) !== "/Secret" || !isObject(stringData) || !isObject(rest.data ?? {})) {
     return object;

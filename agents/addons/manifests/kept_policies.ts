@@ -22,7 +22,7 @@ import { inOrder, revisionsOf, statusOf } from "../helm/revisions.ts";
 import { deleteObject, listLive, MERGE, nullIf, rejectionOf, targetOf } from "./cluster_objects.ts";
 import { findHeld } from "./held_data.ts";
 import { findApplier } from "./managers.ts";
-import type { StoredRecord } from "./manifest_records.ts";
+import { entriesOf, type Records } from "./manifest_records.ts";
 import { formatReference, identityOf, referenceTo } from "./object_reference.ts";
 import { type KeptWorkload, planPolicies, type PodLabels } from "./plan_policies.ts";
 import { hasKeepPolicy, isMarked, ownersOfData, PROTECTED, refersTo } from "./plan_removal.ts";
@@ -32,7 +32,7 @@ const WITH_PODS = [deployments, jobs, pods, replicaSets, statefulSets];
 
 interface Declarations {
   readonly client: Client;
-  readonly records: readonly StoredRecord[];
+  readonly records: Records;
   readonly isInRelease: (object: KubeObject) => Promise<boolean>;
 }
 
@@ -88,8 +88,7 @@ async function hasLeft(
   { isInRelease, records }: Declarations,
 ): Promise<boolean> {
   const identity = identityOf(referenceTo(policy));
-  const entries = records.flatMap(({ record }) => record.entries);
-  if (entries.some((one) => identityOf(one) === identity)) return false;
+  if (entriesOf(records).some((one) => identityOf(one) === identity)) return false;
   if (findApplier(policy) !== undefined) return false;
   // On the policy of a chart, this annotation is Balsa's own.
   if (releaseOfPart(policy) === undefined) return !hasKeepPolicy(policy);
@@ -135,8 +134,8 @@ async function hasReturned(
   { client, isInRelease, records }: Declarations,
 ): Promise<boolean> {
   const identity = identityOf(referenceTo(owner));
-  const applied = records.filter(({ record }) => record.checksum !== "")
-    .flatMap(({ record }) => record.entries);
+  const applied = [...records.values()].filter(({ checksum }) => checksum !== "")
+    .flatMap(({ entries }) => entries);
   if (applied.some((one) => !one.isRemoved && identityOf(one) === identity)) return true;
   if (!await isInRelease(owner)) return false;
   const release = releaseOfPart(owner)!;

@@ -5,7 +5,7 @@ import {
   seeText,
   SETTLE_MILLIS,
 } from "../../../store/base/files/settled_text.ts";
-import type { ManifestFile } from "./plan_manifests.ts";
+import { checksumOf } from "./manifest_records.ts";
 import { type DirectoryReading, parseManifest } from "./read_manifests.ts";
 
 /** A shell truncates a file long before a slow command has written its new text. */
@@ -16,9 +16,14 @@ interface Pending extends SeenText {
   isCutOff?: boolean;
 }
 
+interface SettledFile {
+  readonly text: string;
+  readonly checksum: string;
+}
+
 export class ManifestFiles {
   /** The last complete content of each file that exists. */
-  readonly settled = new Map<string, ManifestFile>();
+  readonly settled = new Map<string, SettledFile>();
   readonly #pending = new Map<string, Pending>();
 
   /** Files whose new version ends at an interrupted upload; their previous version is used. */
@@ -26,19 +31,16 @@ export class ManifestFiles {
     return [...this.#pending].filter(([, { isCutOff }]) => isCutOff).map(([path]) => path);
   }
 
-  /** True if the directory contained the file at the last read, complete or not. */
-  has(path: string): boolean {
-    return this.settled.has(path) || this.#pending.has(path);
+  /** True if a program might still write one of the files. */
+  get isBeingWritten(): boolean {
+    return this.#pending.values().some(({ isCutOff }) => !isCutOff);
   }
 
-  /** @returns whether the whole directory is known, so that objects in no file can be deleted */
-  async update({ files, problems }: DirectoryReading, nowMillis: number): Promise<boolean> {
-    const isUnread = (path: string) =>
-      [...problems.keys()].some((place) =>
-        place === path || place === "" || (place.endsWith("/") && path.startsWith(place))
-      );
-    for (const known of [this.settled, this.#pending]) {
-      for (const path of known.keys()) if (!files.has(path) && !isUnread(path)) known.delete(path);
+  async update(reading: DirectoryReading, nowMillis: number): Promise<void> {
+    const { files } = reading;
+    for (const path of this.#pending.keys()) if (!files.has(path)) this.#pending.delete(path);
+    for (const path of this.settled.keys()) {
+      if (!files.has(path) && !isUnread(path, reading)) this.settled.delete(path);
     }
     for (const [path, { modifiedMillis, text }] of files) {
       const before = this.settled.get(path);
@@ -48,23 +50,30 @@ export class ManifestFiles {
         const settleMillis = text.trim() === "" ? EMPTY_SETTLE_MILLIS : SETTLE_MILLIS;
         const isWritten = isSettled(seen, { modifiedMillis, nowMillis, settleMillis });
         if (!isWritten || seen.isCutOff) continue;
-        const content = await parseManifest(path, text);
-        seen.isCutOff = before !== undefined && content.named.size < before.named.size &&
-          isCutOff(before.text, text);
+        seen.isCutOff = before !== undefined && await isCutOff(path, before.text, text);
         if (seen.isCutOff) continue;
-        this.settled.set(path, content);
+        this.settled.set(path, { text, checksum: checksumOf(text) });
       }
       this.#pending.delete(path);
     }
-    return problems.size === 0 && this.#pending.size === 0;
   }
 }
 
+/** True if the file might exist, but it or its directory can't be read. */
+export function isUnread(path: string, { problems }: DirectoryReading): boolean {
+  return problems.keys().some((place) =>
+    place === path || place === "" || (place.endsWith("/") && path.startsWith(place))
+  );
+}
+
 /**
- * True if a text is a prefix of the previous one that ends within a line, like after an interrupted
- * upload. Users remove whole lines.
+ * True if a text has lost objects, and is a prefix of the previous one that ends within a line, like
+ * after an interrupted upload. Users remove whole lines.
  */
-function isCutOff(before: string, text: string): boolean {
-  return text !== "" && text.length < before.length && before.startsWith(text) &&
+async function isCutOff(path: string, before: string, text: string): Promise<boolean> {
+  const endsWithinLine = text !== "" && text.length < before.length && before.startsWith(text) &&
     !text.endsWith("\n") && before[text.length] !== "\n";
+  if (!endsWithinLine) return false;
+  const { named } = await parseManifest(path, text);
+  return named.size < (await parseManifest(path, before)).named.size;
 }

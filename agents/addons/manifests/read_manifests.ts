@@ -22,10 +22,15 @@ export interface DirectoryReading {
   readonly skipped?: readonly string[];
 }
 
-/** An unreadable directory is reported in `problems`, not as a rejection. */
-export async function readManifests(directory: string): Promise<DirectoryReading> {
+/**
+ * Lists the files below a directory. It follows links, except those in a cycle.
+ * @param isIgnored receives the name of each file and directory
+ */
+export async function listPaths(
+  directory: string,
+  isIgnored: (name: string) => boolean = isHidden,
+): Promise<{ readonly paths: readonly string[]; readonly problems: Map<string, string> }> {
   const paths: string[] = [];
-  const files = new Map<string, DatedText>();
   const problems = new Map<string, string>();
   /** @param parents real paths of the parent directories, to detect links in a cycle */
   const collect = async (prefix: string, parents: readonly string[]): Promise<void> => {
@@ -35,7 +40,7 @@ export async function readManifests(directory: string): Promise<DirectoryReading
       if (parents.includes(real)) return;
       for await (const { name } of Deno.readDir(subdirectory)) {
         const path = prefix + name;
-        if (isHidden(path)) continue;
+        if (isIgnored(name)) continue;
         // It follows links; a broken one is reported as a file.
         const found = await Deno.stat(join(directory, path)).catch(() => null);
         if (found?.isDirectory) await collect(`${path}/`, [...parents, real]);
@@ -46,6 +51,13 @@ export async function readManifests(directory: string): Promise<DirectoryReading
     }
   };
   await collect("", []);
+  return { paths, problems };
+}
+
+/** An unreadable directory is reported in `problems`, not as a rejection. */
+export async function readManifests(directory: string): Promise<DirectoryReading> {
+  const { paths, problems } = await listPaths(directory);
+  const files = new Map<string, DatedText>();
   for (const path of manifestsAmong(paths)) {
     await readDatedText(join(directory, path)).then(
       (found) => files.set(path, found),

@@ -12,6 +12,7 @@ import {
   restoreSnapshot,
   type TlsFiles,
 } from "../../../store/mod.ts";
+import { CHART_NOTES, MANIFEST_NOTES } from "../../addons/manifests/submissions.ts";
 import { namesIn, removeIfEmpty, removeTree } from "../../kubelet/volumes/remove_tree.ts";
 import { StartupError } from "../../machine/startup_error.ts";
 import { isSystemError } from "../../machine/system_error.ts";
@@ -37,6 +38,8 @@ const OUTDATED = [
   "manifests",
   "running",
   "snapshot-passphrase.taken",
+  CHART_NOTES,
+  MANIFEST_NOTES,
 ];
 /** The files of a node, snapshots, and those that a server writes after its directory was lost. */
 const HARMLESS = ["history", "kubelet", "logs", "snapshots", "volumes"];

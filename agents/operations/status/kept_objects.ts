@@ -5,6 +5,7 @@ import { releaseReader } from "../../addons/helm/release_parts.ts";
 import { CONTENTS } from "../../addons/helm/revisions.ts";
 import { finderOf, nullIf } from "../../addons/manifests/cluster_objects.ts";
 import { findApplier, isOwnObject } from "../../addons/manifests/managers.ts";
+import { entriesOf } from "../../addons/manifests/manifest_records.ts";
 import {
   formatReference,
   identityOf,
@@ -60,8 +61,7 @@ function operandOf(object: KubeObject): string {
 }
 
 async function ofManifests(client: Client): Promise<readonly Entry[]> {
-  const all = (await listRecords(client)).flatMap(({ record }) => record.entries);
-  // A file of one server is enough.
+  const all = entriesOf(await listRecords(client));
   const named = new Set(all.filter((one) => !one.kept && !one.isRemoved).map(identityOf));
   const [find, isInRelease] = [finderOf(client), releaseReader(client)];
   const entries: Entry[] = [];

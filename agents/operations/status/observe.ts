@@ -98,7 +98,7 @@ export function observeStatus(
     const storage = remember(CLOCKS_MILLIS, () => observeStorage(dataDir));
     const kept = remember(CLOCKS_MILLIS, () => observeKeptObjects(client));
     const refusals = remember(CLOCKS_MILLIS, () => observeWaiting(client, ownNodes.list()));
-    const manifests = remember(CLOCKS_MILLIS, () => listRecords(client).catch(() => []));
+    const manifests = remember(CLOCKS_MILLIS, () => listRecords(client).catch(() => undefined));
     const paths = remember(PATHS_MILLIS, () => observePaths(dataDir));
     try {
       await Promise.all(followed.map(({ ready }) => ready)).catch(blameStart(dataDir));

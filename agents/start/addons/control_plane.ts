@@ -6,12 +6,15 @@ import { servesLoadBalancers } from "../../addons/cloud/default_provider.ts";
 import { addressLeaseController } from "../../addons/cloud/plan_address_leases.ts";
 import { loadBalancerController } from "../../addons/cloud/plan_load_balancer.ts";
 import { unservedServiceController } from "../../addons/cloud/plan_unserved_service.ts";
+import { StoredCharts } from "../../addons/helm/stored_charts.ts";
 import { runManifests } from "../../addons/manifests/run_manifests.ts";
+import { runSubmitter } from "../../addons/manifests/run_submitter.ts";
+import type { OwnSecrets } from "../../apiserver/mod.ts";
 import type { Client } from "../../client/client.ts";
 import type { CloudFlags } from "../../flags/cloud_flags.ts";
 import { systemClock } from "../../machine/clock.ts";
+import type { Log } from "../../machine/log.ts";
 import type { Controller } from "../../runtime/controller.ts";
-import type { OperationContext } from "../parts.ts";
 
 export { recordSetup } from "../../addons/cloud/default_provider.ts";
 export { provideHelmCharts } from "../../addons/helm/provide_definition.ts";
@@ -54,16 +57,31 @@ export async function addonControllers(
   }
 }
 
-/**
- * Applies the files of `DATA-DIR/manifests`. Every server has its own.
- * @returns stops it
- */
-export async function startManifests(
+/** A server's share in the manifests and charts of its cluster. */
+export interface Deployer {
+  readonly charts: StoredCharts;
+  /**
+   * Starts to submit this server's files.
+   * @param server its name; empty = `balsa up`
+   * @returns stops it
+   */
+  submit(server: string): Promise<() => Promise<void>>;
+  /** Starts to apply the stored files, which only one server may do. @returns stops it */
+  apply(): () => Promise<void>;
+}
+
+export function createDeployer(
   dataDir: string,
-  { clientOf, log, name }: OperationContext,
-): Promise<() => Promise<void>> {
-  const directory = join(dataDir, "manifests");
-  await Deno.mkdir(directory, { recursive: true, mode: 0o700 });
-  const client = clientOf("manifests");
-  return runManifests(directory, { client, clock: systemClock, log, server: name ?? "" });
+  access: { readonly client: Client; readonly secrets: OwnSecrets; readonly log: Log },
+): Deployer {
+  const deps = { ...access, clock: systemClock };
+  const charts = new StoredCharts(dataDir, deps);
+  return {
+    charts,
+    async submit(server) {
+      await Deno.mkdir(join(dataDir, "manifests"), { recursive: true, mode: 0o700 });
+      return runSubmitter(dataDir, charts, { ...deps, server });
+    },
+    apply: () => runManifests(deps),
+  };
 }

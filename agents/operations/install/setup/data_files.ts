@@ -21,6 +21,7 @@ const FILE = new RegExp(
       "running",
       "snapshot-passphrase(\\.taken|\\.before-\\d+)?",
       "store\\.sock",
+      "submitted-(charts|manifests)\\.json(\\.damaged)?",
     ].join("|")
   })(\\.new)?$`,
 );
