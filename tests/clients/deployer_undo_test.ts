@@ -1,24 +1,27 @@
-/** Seeded histories of manifests and charts, in which upgrades from 1.4.0 are undone. */
+/** Tests of the upgrade of manifests and charts from 1.5.0, and of its undo, with that release's code. */
 import assert from "node:assert/strict";
 import { dirname, join } from "node:path";
 import { pathToFileURL } from "node:url";
-import { type Deployer, runHistories } from "../fakes/deployer_history.ts";
+import { configMaps, jobs } from "../../agents/api/resources.ts";
+import { type RealApi, withApi } from "../fakes/api_server.ts";
+import { runHistories } from "../fakes/deployer_history.ts";
+import { CURRENT, type Release, temporaryDataDir } from "../fakes/deployer_release.ts";
+import { formatObjects, job, objectOf } from "../fakes/manifest_objects.ts";
+import { Server } from "../fakes/manifests_server.ts";
 import { scaled } from "../scale.ts";
 import { projectRoot } from "../source_tree.ts";
-import { makeDataDir, run } from "../system/cluster.ts";
+import { run } from "../system/cluster.ts";
 import { systemTest } from "../system/tools.ts";
 
-const RELEASE_1_4 = "044f33ae7";
-/** The present paths of the modules that its deployer imports, from `agents/`. */
-const MOVED: Readonly<Record<string, string>> = {
-  "apiserver/auth/ca.ts": "../store/base/files/durable_file.ts",
-  "apiserver/auth/kubeconfig.ts": "pki/kubeconfig.ts",
-  "machine/settled_text.ts": "../store/base/files/settled_text.ts",
-  "machine/text_file.ts": "../store/base/files/text_file.ts",
-};
+const RELEASE_1_5 = "931dd5862";
+let loaded: Promise<Release> | undefined;
+
+function previousRelease(): Promise<Release> {
+  return loaded ??= loadRelease(RELEASE_1_5, temporaryDataDir());
+}
 
 /** Its modules get today's client, so that they can use the API server of this process. */
-async function loadDeployer(commit: string, directory: string): Promise<Deployer> {
+async function loadRelease(commit: string, directory: string): Promise<Release> {
   const git = (...args: string[]) =>
     run("git", ["-C", projectRoot(), ...args]).then(({ code, stderr, stdout }) => {
       assert.equal(code, 0, stderr);
@@ -28,22 +31,125 @@ async function loadDeployer(commit: string, directory: string): Promise<Deployer
   const paths = (await git("ls-tree", "-r", "--name-only", commit, ...parts)).trim().split("\n");
   const current = pathToFileURL(join(projectRoot(), "agents/"));
   for (const path of paths.filter((one) => !one.endsWith("_test.ts"))) {
-    const text = (await git("show", `${commit}:${path}`)).replace(
-      /"\.\.\/\.\.\/([^"]+)"/g,
-      (_, target) => `"${new URL(MOVED[target] ?? target, current)}"`,
-    );
+    const text = (await git("show", `${commit}:${path}`))
+      .replace(/"\.\.\/\.\.\/([^"]+)"/g, (_, target) => `"${new URL(target, current)}"`);
     await Deno.mkdir(dirname(join(directory, path)), { recursive: true });
     await Deno.writeTextFile(join(directory, path), text);
   }
   const load = (path: string) => import(`${pathToFileURL(join(directory, "agents/addons", path))}`);
-  return { ...await load("manifests/run_manifests.ts"), ...await load("helm/run_charts.ts") };
+  const { Manifests } = await load("manifests/run_manifests.ts");
+  const { runHelmCharts } = await load("helm/run_charts.ts");
+  return {
+    start(_dataDir, deps) {
+      const manifests = new Manifests("manifests", deps);
+      return { poll: () => manifests.poll(), lead: () => Promise.resolve() };
+    },
+    runHelmCharts,
+  };
 }
 
-systemTest("a return to 1.4.0 deletes no data that files and charts have left", [], async () => {
-  const directory = await makeDataDir();
-  try {
-    await runHistories(scaled(100), await loadDeployer(RELEASE_1_4, directory));
-  } finally {
-    await Deno.remove(directory, { recursive: true });
+const settings = (name: string, v = "1") => objectOf("v1 ConfigMap", name, { data: { v } });
+const migration = (image: string) => job("migrate", {}, { containers: [{ name: "main", image }] });
+const OLD = [settings("app"), settings("dropped"), settings("moved"), migration("v1")];
+const NEW = [settings("app", "2"), settings("added"), migration("v2")];
+
+async function pass(servers: readonly Server[], seconds: number): Promise<void> {
+  for (let second = 0; second < seconds; second += 3 * servers.length) {
+    for (const server of servers) await server.pass(0);
+  }
+}
+
+/** The last server has missed an edit, and each of the others has a file of its own. */
+async function startDiffering(api: RealApi): Promise<readonly Server[]> {
+  const previous = await previousRelease();
+  const servers = ["s1", "s2", "s3"].map((name) => new Server(api, name, previous));
+  for (const server of servers) await server.write(OLD);
+  servers[0].files.set("first.yaml", formatObjects([settings("first"), job("import")]));
+  servers[1].files.set("second.yaml", formatObjects([settings("moved", "2")]));
+  for (const server of servers.slice(0, 2)) await server.write(NEW);
+  await pass(servers, 60);
+  const { client } = servers[0];
+  await client.deleteCollection(jobs, { namespace: "default", propagationPolicy: "Background" });
+  const edit = { type: "application/merge-patch+json", body: { data: { v: "manual" } } } as const;
+  for (const name of await servers[0].names()) {
+    await client.patch(configMaps, { namespace: "default", name }, edit);
+  }
+  return servers;
+}
+
+async function versionsOf({ client }: Server): Promise<readonly string[]> {
+  const lists = [configMaps, jobs].map((one) => client.list(one, { namespace: "default" }));
+  return (await Promise.all(lists)).flatMap(({ items }) => items)
+    .map(({ metadata }) => `${metadata.name} ${metadata.resourceVersion}`);
+}
+
+systemTest("an upgrade from 1.5.0 and its undo change no object, in any order", [], async () => {
+  for (const order of ["012", "021", "102", "120", "201", "210"]) {
+    await withApi(async (api) => {
+      const servers = await startDiffering(api);
+      const before = await versionsOf(servers[0]);
+      assert.equal(before.length, 5);
+      for (const release of [CURRENT, await previousRelease(), CURRENT]) {
+        for (const at of order) {
+          servers[Number(at)].restart(release);
+          await pass(servers, 120);
+          assert.deepEqual(await versionsOf(servers[0]), before, `order ${order}, server ${at}`);
+        }
+      }
+      assert.deepEqual(await servers[0].problems(), []);
+      assert.deepEqual(await servers[0].kept(), [
+        "ConfigMap default/dropped: it left a.yaml before the upgrade; its next change deletes it",
+      ]);
+      // The cluster has the last version of the file, and follows its edits on any server.
+      await servers[0].client.delete(configMaps, { namespace: "default", name: "app" });
+      await pass(servers, 120);
+      assert.equal((await servers[0].find(NEW[0]))!.data.v, "2");
+      await servers[2].write([NEW[0], NEW[2]], 30);
+      assert.deepEqual(await servers[0].names(), ["app", "first", "moved"]);
+      assert.deepEqual((await servers[0].client.list(jobs)).items, []);
+    });
   }
 });
+
+systemTest("the records of lost servers of 1.5.0 hold no object", [], () =>
+  withApi(async (api) => {
+    const [server] = await startDiffering(api);
+    server.restart(CURRENT);
+    await server.pass(60);
+    await server.write([NEW[2]], 30);
+    assert.deepEqual(await server.names(), ["first"]);
+  }));
+
+systemTest(
+  "an edit between an undo and the next upgrade is applied once",
+  [],
+  () =>
+    withApi(async (api) => {
+      const previous = await previousRelease();
+      const servers = ["s1", "s2"].map((name) => new Server(api, name, previous));
+      for (const server of servers) await server.write(OLD);
+      for (const release of [CURRENT, previous]) {
+        for (const server of servers) server.restart(release);
+        await pass(servers, 30);
+      }
+      await servers[1].write(NEW);
+      const { client } = servers[0];
+      await client.deleteCollection(jobs, {
+        namespace: "default",
+        propagationPolicy: "Background",
+      });
+      const before = await versionsOf(servers[0]);
+      for (const server of servers) {
+        server.restart(CURRENT);
+        await pass(servers, 120);
+        assert.deepEqual(await versionsOf(server), before);
+      }
+      assert.deepEqual(await servers[0].problems(), []);
+    }),
+);
+
+systemTest(
+  "a return to 1.5.0 deletes no data that files and charts have left",
+  [],
+  async () => runHistories(scaled(100), await previousRelease()),
+);

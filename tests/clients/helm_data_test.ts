@@ -2,6 +2,7 @@
 import assert from "node:assert/strict";
 import { helmCharts } from "../../agents/addons/helm/helm_chart.ts";
 import type { KubeObject } from "../../agents/api/meta.ts";
+import type { Resource } from "../../agents/api/resource.ts";
 import { configMaps, persistentVolumeClaims, secrets } from "../../agents/api/resources.ts";
 import { networkPolicies } from "../../agents/api/rows/networking.ts";
 import type { Client } from "../../agents/client/client.ts";
@@ -34,6 +35,14 @@ const claimWith = (spec: object) => ({
 const UNREADABLE = `{{ if .Values.isUnreadable }}
 ---
 ${JSON.stringify(claim("odd")).replace('"kind"', '"kind":"PersistentVolumeClaim","kind"')}
+{{ end }}`;
+
+const PASSWORD = `{{ if .Values.hasPassword }}
+---
+apiVersion: v1
+kind: Secret
+metadata: {name: password, annotations: {helm.sh/hook: pre-install}}
+stringData: {password: "{{ randAlphaNum 20 }}"}
 {{ end }}`;
 
 /** Charts whose releases have a namespace of their own. */
@@ -163,6 +172,32 @@ const CASES: Record<string, (place: Place, major: number) => Promise<void>> = {
     const { settings: _, ...after } = await place.uids();
     assert.deepEqual(after, before);
   },
+  /** The correction also changes its other hooks. */
+  async reconfigured(place) {
+    const hooksFor = (database: string, storageClassName = "a") =>
+      [
+        claimWith({ volumeName: "data", storageClassName }),
+        { ...LOGIN, stringData: { database } },
+        { ...SETTINGS, data: { database } },
+      ].map((one) => hook(one, "pre-install"));
+    const invalid = withMetadata(INVALID, { name: "invalid" });
+    const values = { hasPassword: true };
+    await place.declare(
+      [...hooksFor("staging"), invalid],
+      /^HelmFailed:.*web shop/s,
+      "app",
+      values,
+    );
+    const read = async (resource: Resource, name: string) =>
+      (await place.client.get(resource, { namespace: place.namespace, name })).data;
+    const before = [(await place.uids()).data, await read(secrets, "password")];
+    const refusal = /^HelmFailed:.* hook PersistentVolumeClaim reconfigured\/data has data/;
+    await place.declare(hooksFor("production", "b"), refusal, "app", values);
+    await place.install(hooksFor("production"), "app", values);
+    assert.equal((await read(configMaps, "settings")).database, "production");
+    assert.equal(atob((await read(secrets, "login")).database), "production");
+    assert.deepEqual([(await place.uids()).data, await read(secrets, "password")], before);
+  },
   /** A claim without a volume has no data. */
   async unbound(place) {
     const hookOf = (storageClassName: string) =>
@@ -195,8 +230,10 @@ const CASES: Record<string, (place: Place, major: number) => Promise<void>> = {
     await untilPasses(async () =>
       assert.deepEqual(await place.kept(), ["data-db-0", "dumps", "login"])
     );
-    await place.install(objects);
-    assert.deepEqual([await place.uids(), await place.kept()], [before, []]);
+    await place.install([...objects, hook(SETTINGS, "pre-install")]);
+    const { settings, ...after } = await place.uids();
+    assert.deepEqual([after, await place.kept()], [before, []]);
+    assert.ok(settings, "a new hook runs");
   },
   /** Its StatefulSet owns a claim, and keeps running. */
   async isolated(place) {
@@ -268,7 +305,7 @@ for (const [major, helm] of HELMS) {
     const client = await clientOf(cluster);
     const kubectl = new Kubectl("kubectl-1.36", cluster);
     try {
-      const source = await writeChart(dataDir, "generic", GENERIC_TEMPLATE + UNREADABLE);
+      const source = await writeChart(dataDir, "generic", GENERIC_TEMPLATE + UNREADABLE + PASSWORD);
       await Promise.all(
         Object.entries(CASES).map(([name, play]) =>
           play(new Place(client, kubectl, source, name), major)

@@ -5,9 +5,10 @@
 import assert from "node:assert/strict";
 import { join } from "node:path";
 import { helmCharts } from "../../agents/addons/helm/helm_chart.ts";
-import { checksumOf, LABEL } from "../../agents/addons/manifests/manifest_records.ts";
+import { checksumOf } from "../../agents/addons/manifests/manifest_records.ts";
+import { listRecords } from "../../agents/addons/manifests/record_store.ts";
 import type { KubeObject } from "../../agents/api/meta.ts";
-import { configMaps, events, jobs, persistentVolumeClaims } from "../../agents/api/resources.ts";
+import { events, jobs, persistentVolumeClaims } from "../../agents/api/resources.ts";
 import type { Client } from "../../agents/client/client.ts";
 import { SeededRandom } from "../../agents/lab/random.ts";
 import { chart, claim, formatObjects, hook, job } from "../fakes/manifest_objects.ts";
@@ -54,9 +55,9 @@ async function publish(layout: Layout, directory: string, client: Client): Promi
     if (!layout.has(name)) Deno.removeSync(join(directory, name));
   }
   await untilPasses(async () => {
-    const { items } = await client.list(configMaps, { labelSelector: LABEL });
+    const records = await listRecords(client);
     for (const [name, objects] of layout) {
-      const record = items.find(({ data }) => data.file === name)?.data;
+      const record = records.get(name);
       assert.equal(record?.checksum, checksumOf(formatObjects(objects)), record?.problem);
     }
     const charts = (await client.list(helmCharts)).items;

@@ -46,11 +46,12 @@ systemTest(
         (text) => all.every((one) => text.includes(one)),
       );
       await kubectl.until("get widgets -o name", (text) => text.includes("/w"));
-      await cluster.shows(/manifests\/broken\.yaml: .*line 8/);
-      const problem = await kubectl.ok(
-        "get configmap -n kube-system -l balsa.dev/manifest -o jsonpath={.items[*].data.problem}",
-      );
-      assert.match(problem, /line 8/);
+      await cluster.shows(/manifest broken\.yaml: .*line 8/);
+      const listed = await balsa("manifests", "list", "--data-dir", cluster.dataDir);
+      assert.match(listed.stdout, /^manifests\/broken\.yaml +same +.*line 8/m);
+      const copy = join(cluster.dataDir, "copy");
+      await balsa("manifests", "extract", copy, "--data-dir", cluster.dataDir);
+      assert.match(await Deno.readTextFile(join(copy, "manifests/two.yaml")), /name: one/);
       assert(!(await names()).includes("/whole\n"), "a file with an error changes nothing");
 
       // Names without a Latin letter, and a shell that empties the file long before it is written.

@@ -1,12 +1,15 @@
 /**
- * Seeded histories of edits, renames, moves between files and charts, stopped pods, failed
- * installations, interruptions, restarts and undone upgrades, with the real API server and a model
- * of Helm 3 or 4. No claim, volume or owner of a claim is ever deleted. In the end the cluster has
- * what the files declare, and `status` lists all else.
+ * Seeded histories of edits on any server, renames, moves between files and charts, stopped pods,
+ * failed installations, `kubectl apply`, a policy that rejects ConfigMaps, interruptions, undone
+ * upgrades, and servers that restart, join, are lost, reset or restored. They use the real API
+ * server and a model of Helm 3 or 4. No claim, volume or owner of a claim is ever deleted, and no Job
+ * runs twice. In the end the cluster has what the files declare, and `status` lists all else.
  */
 import assert from "node:assert/strict";
 import { setImmediate } from "node:timers/promises";
 import { ADMIN, type RealApi, withApi } from "./api_server.ts";
+import { CURRENT, type Release } from "./deployer_release.ts";
+import { Servers } from "./deployer_servers.ts";
 import {
   definitionOf,
   fieldsOf,
@@ -20,9 +23,11 @@ import { modelOfHelm } from "./helm_model.ts";
 import {
   chart,
   claim,
+  job,
   mounting,
   objectOf,
   ownedBy,
+  rejectingPolicy,
   withMetadata,
   workload,
 } from "./manifest_objects.ts";
@@ -31,6 +36,7 @@ import {
   configMaps,
   customResourceDefinitions,
   deployments,
+  jobs,
   namespaces,
   persistentVolumeClaims,
   persistentVolumes,
@@ -45,11 +51,10 @@ import { objectKey } from "../../agents/client/lister.ts";
 import { SeededRandom } from "../../agents/lab/random.ts";
 import { systemClock } from "../../agents/machine/clock.ts";
 import { observeKeptObjects } from "../../agents/operations/status/kept_objects.ts";
-import { Manifests } from "../../agents/addons/manifests/run_manifests.ts";
+import type { StoreAccess } from "../../agents/addons/manifests/stored_values.ts";
 import type { Helm } from "../../agents/addons/helm/call_helm.ts";
 import { hooksReleaseOf, uninstallCall } from "../../agents/addons/helm/helm_calls.ts";
 import { HELM_CHART_DEFINITION, helmCharts } from "../../agents/addons/helm/helm_chart.ts";
-import { runHelmCharts } from "../../agents/addons/helm/run_charts.ts";
 
 const STEPS = 12;
 /** The longest interval of polls that counts in full. */
@@ -57,15 +62,17 @@ const TICK_SECONDS = 6;
 const QUIET_SECONDS = 210;
 const NAMESPACE = "apps";
 const FILES = ["a.yaml", "b.yaml"];
-const WRITES: readonly unknown[] = ["create", "update", "patch", "delete", "deleteCollection"];
-
-/** The code of one release. */
-export interface Deployer {
-  readonly Manifests: typeof Manifests;
-  readonly runHelmCharts: typeof runHelmCharts;
-}
-
-const CURRENT: Deployer = { Manifests, runHelmCharts };
+const JOB_FILES = ["jobs-a.yaml", "jobs-b.yaml"];
+/** A Job that has ended is deleted after this time. */
+const JOB_MILLIS = 24_000;
+const WRITES: readonly unknown[] = [
+  "create",
+  "update",
+  "patch",
+  "delete",
+  "deleteCollection",
+  "write",
+];
 
 /** All applications use the same chart. */
 interface App {
@@ -92,9 +99,14 @@ class Process {
   #fault: { writes: number; readonly kills: boolean } | null = null;
 
   constructor(client: Client) {
-    this.client = new Proxy(client, {
+    this.client = this.guard(client);
+  }
+
+  /** @returns the object, whose calls fail with this process */
+  guard<T extends object>(port: T): T {
+    return new Proxy(port, {
       get: (target, name) => {
-        const member = Reflect.get(target, name);
+        const member: unknown = Reflect.get(target, name);
         if (typeof member !== "function") return member;
         return (...args: unknown[]) => {
           const isDue = WRITES.includes(name) && this.#fault?.writes === 0;
@@ -123,18 +135,22 @@ class History {
   readonly #apps: App[] = [];
   /** Those of the operator's definition; its object sets all. */
   readonly #fields = ["size"];
-  /** The texts of the directory. */
-  readonly #texts = new Map<string, string>();
+  readonly #servers = new Servers();
+  /** The files of the Jobs, by their names. */
+  readonly #jobs = new Map<string, string>();
+  /** The UID of each Job that has run, and the time when it was first seen. */
+  readonly #runs = new Map<string, { readonly uid: string; readonly millis: number }>();
+  #hasPolicy = false;
   /** Applications whose file was deleted. */
   readonly #abandoned = new Set<string>();
   /** UIDs of the data, by `KIND NAME`. */
   readonly #data = new Map<string, string>();
-  readonly #previous: Deployer | undefined;
-  #deployer = CURRENT;
+  readonly #previous: Release | undefined;
+  #release = CURRENT;
   #count = 0;
-  #server!: { process: Process; manifests: Manifests; stop: () => Promise<void> };
+  #server!: { process: Process; access: StoreAccess; stop: () => Promise<void> };
 
-  constructor(api: RealApi, seed: number, previous?: Deployer) {
+  constructor(api: RealApi, seed: number, previous?: Release) {
     this.#api = api;
     this.#previous = previous;
     this.#client = createInProcessClient({ port: api.server.port, user: ADMIN });
@@ -153,16 +169,20 @@ class History {
     this.#start();
     try {
       this.#add();
+      if (this.#previous === undefined) this.#placeJob();
       await this.#wait(6);
       this.#add();
       for (let step = 0; step < STEPS; step++) {
         await this.#wait(this.#pick([6, 6, 12, 18, 18, 42, 42, 132]));
+        await this.#changeServers();
         await this.#change();
       }
       await this.#wait(18);
       this.#say("all mistakes are corrected");
       this.#server.process.setFault(null);
       for (const app of this.#apps) app.settings = { ...app.settings, mistake: "none" };
+      // After an upgrade, a file removes nothing until it changes.
+      if (this.#previous !== undefined) this.#servers.touchAll();
       await this.#wait(QUIET_SECONDS);
       await this.#compare();
     } finally {
@@ -177,31 +197,33 @@ class History {
     const model = modelOfHelm(this.#major, client, () => clock.nowMillis());
     const stopped = Promise.withResolvers<void>();
     // Edits and restarts also happen while helm runs.
-    const helm: Helm = async (call, uid) => {
+    const helm: Helm = async (call, uid, onOutput) => {
       const started = Promise.withResolvers<void>();
       const cancel = clock.after(this.#pick([1, 1, 7_000]), started.resolve);
       await Promise.race([started.promise, stopped.promise]).finally(cancel);
-      const failure = await model(call, uid);
+      const failure = await model(call, uid, onOutput);
       const flags = call.args.filter((one) => !/^--(labels|namespace|timeout|values)/.test(one));
       this.#say(`  helm ${flags.join(" ")}: ${failure?.message.slice(0, 60) ?? "ok"}`);
       return failure;
     };
     const deps = { client, clock, log: () => {} };
     const access = () => assert.fail("the model needs no kubeconfig");
-    const stopCharts = this.#deployer.runHelmCharts({ ...deps, helm, directory: "", access });
-    const read = () => {
-      const files = [...this.#texts].map(([path, text]) =>
-        [path, { text, modifiedMillis: 1 }] as const
-      );
-      return Promise.resolve({ files: new Map(files), problems: new Map() });
-    };
+    const charts = { fetch: () => assert.fail("the model needs no archive") };
+    const stopCharts = this.#release.runHelmCharts({
+      ...deps,
+      helm,
+      directory: "",
+      access,
+      charts,
+    });
     const stop = () => {
       process.isKilled = true;
       stopped.resolve();
       return stopCharts();
     };
-    const manifests = new this.#deployer.Manifests("manifests", { ...deps, server: "", read });
-    this.#server = { process, manifests, stop };
+    const secrets = process.guard(this.#api.server.ownSecrets);
+    this.#servers.restart();
+    this.#server = { process, access: { client, clock, secrets }, stop };
   }
 
   async #wait(seconds: number): Promise<void> {
@@ -212,15 +234,20 @@ class History {
         await this.#server.stop();
         this.#start();
       }
-      await this.#server.manifests.poll().catch((error) => {
-        if (!(error instanceof Killed || /injected/.test(error.message))) throw error;
-      });
+      await this.#servers.poll(
+        this.#release,
+        { ...this.#server.access, log: () => {} },
+        (error) => {
+          if (!(error instanceof Killed || /injected/.test(error.message))) throw error;
+        },
+      );
       for (let half = 0; half < 2; half++) {
         await setImmediate();
         this.#api.clock.advance(TICK_SECONDS * 500);
       }
       await setImmediate();
       await this.#observe();
+      await this.#observeJobs();
     }
   }
 
@@ -228,7 +255,7 @@ class History {
     const files = new Set([...FILES, ...this.#declared().map(({ file }) => file!)]);
     const operator = [definitionOf("Database", this.#fields)];
     const write = (file: string, objects: readonly KubeObject[]) =>
-      this.#texts.set(
+      this.#servers.write(
         file,
         ["# Test\n", ...objects.map((x) => `${JSON.stringify(x)}\n`)].join("---\n"),
       );
@@ -239,6 +266,10 @@ class History {
       "data.yaml",
       this.#declared().filter((app) => app.isDataApart).flatMap(dataOf).map(placed),
     );
+    for (const file of JOB_FILES) {
+      const names = [...this.#jobs.keys()].filter((name) => this.#jobs.get(name) === file);
+      write(file, names.map((name) => placed(job(name))));
+    }
     write("operator.yaml", [helmChart("operator", "operator", operator), this.#database()]);
   }
 
@@ -280,7 +311,22 @@ class History {
     }
   }
 
+  /** Checks that no Job runs twice, and acts as the controller that deletes those that ended. */
+  async #observeJobs(): Promise<void> {
+    const millis = this.#api.clock.nowMillis();
+    for (const { metadata } of (await this.#client.list(jobs)).items) {
+      const name = metadata.name!;
+      const run = this.#runs.get(name) ?? { uid: metadata.uid!, millis };
+      this.#runs.set(name, run);
+      assert.equal(metadata.uid, run.uid, `the Job ${name} runs twice`);
+      if (millis - run.millis < JOB_MILLIS) continue;
+      const target = { namespace: NAMESPACE, name };
+      await this.#client.delete(jobs, target, { propagationPolicy: "Background" });
+    }
+  }
+
   async #compare(): Promise<void> {
+    assert.deepEqual([...this.#runs.keys()].sort(), [...this.#jobs.keys()].sort(), "Jobs that ran");
     const { items: charts } = await this.#client.list(helmCharts);
     const ofCharts = this.#declared().filter(({ isChart }) => isChart);
     const keys = ["kube-system/operator", ...ofCharts.map((app) => objectKey(chartOf(app)))];
@@ -337,6 +383,27 @@ class History {
     assert.deepEqual({ ...spec }, this.#database().spec, "the operator's object lacks a field");
   }
 
+  async #changeServers(): Promise<void> {
+    const servers = this.#servers;
+    const one = this.#pick(servers.machines);
+    const change = this.#pick([
+      ...["joins", "joins", "leads", "is lost", "is reset", "is restored"] as const,
+      ...["gets the edits", "gets the edits", "gets the edits"] as const,
+    ]);
+    if (change === "joins") return this.#say(`${servers.join().name} joins`);
+    if (change === "is lost" && servers.machines.length === 1) return;
+    this.#say(`${one.name} ${change}`);
+    if (change === "leads") return servers.elect(one);
+    if (change === "gets the edits") return void (servers.editor = one);
+    // An edit that has not reached the store is lost with its server.
+    this.#server.process.setFault(null);
+    await this.#wait(6);
+    if (change === "is restored") servers.restore(one);
+    else if (change === "is reset") servers.keep([one]);
+    else servers.keep(servers.machines.filter((other) => other !== one));
+    this.#server.process.isKilled = true;
+  }
+
   async #change(): Promise<void> {
     if (this.#declared().length === 0) return this.#add();
     const app = this.#pick(this.#declared());
@@ -351,7 +418,11 @@ class History {
       () => this.#moveData(app),
       () => this.#convert(app),
       () => this.#startOrStop(app),
-      ...this.#previous === undefined ? [] : [() => this.#undo(), () => this.#undo()],
+      // The previous release knows no Job that has run since the upgrade, and fails with the policy.
+      ...this.#previous === undefined
+        ? [() => this.#placeJob(), () => this.#placeJob(), () => this.#rejectConfigMaps()]
+        : [() => this.#undo(), () => this.#undo()],
+      () => this.#applyWithKubectl(),
       () => this.#abandon(app),
       () => this.#raiseOperator(),
       () => this.#interruptUninstall(app),
@@ -373,6 +444,34 @@ class History {
     const place = { namespace: "kube-system", file, isChart, isDataApart: false };
     this.#apps.push({ name, dataName: name, settings, ...place });
     this.#say(`${name} is added: ${JSON.stringify({ isChart, ...settings })}`);
+  }
+
+  #placeJob(): void {
+    const name = this.#pick([...this.#jobs.keys(), `job${this.#jobs.size}`]);
+    this.#jobs.set(name, this.#pick(JOB_FILES));
+    this.#say(`${name} is put into ${this.#jobs.get(name)}`);
+  }
+
+  async #rejectConfigMaps(): Promise<void> {
+    if (this.#hasPolicy) return;
+    this.#hasPolicy = true;
+    this.#say("a policy rejects the ConfigMaps of kube-system");
+    for (const one of rejectingPolicy(["configmaps"])) {
+      await this.#client.create((await findServedKind(this.#client, one))!, one);
+    }
+  }
+
+  /** A user applies the unchanged ConfigMaps of all applications. */
+  async #applyWithKubectl(): Promise<void> {
+    this.#say("a user runs kubectl apply");
+    const annotations = { "kubectl.kubernetes.io/last-applied-configuration": "{}" };
+    const body = { metadata: { annotations } };
+    const patch = { type: "application/merge-patch+json", body } as const;
+    const options = { fieldManager: "kubectl-client-side-apply" };
+    const { items } = await this.#client.list(configMaps, { namespace: NAMESPACE });
+    for (const { metadata: { name } } of items.filter((one) => /^app/.test(one.metadata.name!))) {
+      await this.#client.patch(configMaps, { namespace: NAMESPACE, name: name! }, patch, options);
+    }
   }
 
   #configure(app: App): void {
@@ -437,11 +536,12 @@ class History {
   async #undo(): Promise<void> {
     this.#server.process.setFault(null);
     await this.#wait(6);
-    for (const deployer of [this.#previous!, CURRENT]) {
-      this.#say(`the server gets the ${deployer === CURRENT ? "current" : "previous"} release`);
-      this.#deployer = deployer;
+    this.#servers.distribute();
+    for (const release of [this.#previous!, CURRENT]) {
+      this.#say(`the servers get the ${release === CURRENT ? "current" : "previous"} release`);
+      this.#release = release;
       this.#server.process.isKilled = true;
-      await this.#wait(deployer === CURRENT ? 6 : 150);
+      await this.#wait(release === CURRENT ? 6 : 150);
     }
   }
 
@@ -449,7 +549,7 @@ class History {
     const file = app.file = `${app.name}.yaml`;
     await this.#wait(18);
     this.#remove(app);
-    this.#texts.delete(file);
+    this.#servers.delete(file);
     this.#abandoned.add(app.name);
     this.#say("with its file");
   }
@@ -537,7 +637,7 @@ function isReady(one: KubeObject | undefined): boolean {
  * `CHARTS_SEED=7` repeats one history, and `CHARTS_SEED=1-300` runs many.
  * @param previous the release to which an upgrade is undone; absent = none is
  */
-export async function runHistories(count: number, previous?: Deployer): Promise<void> {
+export async function runHistories(count: number, previous?: Release): Promise<void> {
   const [first = 1, last = first] = Deno.env.get("CHARTS_SEED")?.split("-").map(Number) ??
     [1, count];
   // Parsing would pause in real time, while the history's time passes.

@@ -81,3 +81,22 @@ export function chart(name: string, fields: object = {}): KubeObject {
   const object = objectOf("helm.cattle.io/v1 HelmChart", name, { spec });
   return withMetadata(object, { namespace: "kube-system" });
 }
+
+/** A policy and its binding, which reject all writes of these resources in `kube-system`. */
+export function rejectingPolicy(resources: readonly string[]): readonly KubeObject[] {
+  const type = "admissionregistration.k8s.io/v1 ValidatingAdmissionPolicy";
+  const rule = {
+    apiGroups: [""],
+    apiVersions: ["v1"],
+    operations: ["CREATE", "UPDATE"],
+    resources,
+  };
+  const validations = [{ expression: "request.namespace != 'kube-system'" }];
+  const binding = { policyName: "reject", validationActions: ["Deny"] };
+  return [
+    objectOf(type, "reject", {
+      spec: { matchConstraints: { resourceRules: [rule] }, validations },
+    }),
+    objectOf(`${type}Binding`, "reject", { spec: binding }),
+  ];
+}

@@ -1,5 +1,12 @@
 /** The deployer of manifests on a real API server, with a directory in memory. */
 import { ADMIN, type RealApi } from "./api_server.ts";
+import {
+  CURRENT,
+  readingOf,
+  type Release,
+  type RunningDeployer,
+  temporaryDataDir,
+} from "./deployer_release.ts";
 import { formatObjects, withMetadata } from "./manifest_objects.ts";
 import type { KubeObject } from "../../agents/api/meta.ts";
 import { configMaps } from "../../agents/api/resources.ts";
@@ -8,9 +15,6 @@ import { createInProcessClient } from "../../agents/client/in_process.ts";
 import { observeKeptObjects } from "../../agents/operations/status/kept_objects.ts";
 import { manifestProblems } from "../../agents/operations/status/manifest_problems.ts";
 import { listRecords } from "../../agents/addons/manifests/record_store.ts";
-import { Manifests } from "../../agents/addons/manifests/run_manifests.ts";
-
-export const RECORDS = { namespace: "kube-system", labelSelector: "balsa.dev/manifest" };
 
 /** A server with a directory whose files were written long ago. */
 export class Server {
@@ -19,33 +23,37 @@ export class Server {
   readonly logged: string[] = [];
   readonly client;
   readonly #api: RealApi;
-  readonly #manifests: Manifests;
+  readonly #name: string;
+  readonly #dataDir = temporaryDataDir();
+  #running!: RunningDeployer;
 
-  constructor(api: RealApi, server = "") {
+  constructor(api: RealApi, name = "", release = CURRENT) {
     this.#api = api;
+    this.#name = name;
     this.client = createInProcessClient({ port: api.server.port, user: ADMIN });
-    this.#manifests = new Manifests("dir", {
+    this.restart(release);
+  }
+
+  restart(release: Release = CURRENT): void {
+    this.#running = release.start(this.#dataDir, {
       client: this.client,
-      clock: api.clock,
+      secrets: this.#api.server.ownSecrets,
+      clock: this.#api.clock,
       log: (_level, message, fields) =>
         this.logged.push(message + (fields ? ` ${JSON.stringify(fields)}` : "")),
-      server,
+      server: this.#name,
       read: () => {
-        const files = [...this.files].map(([path, text]) =>
-          [path, { text, modifiedMillis: 1 }] as const
-        );
-        return Promise.resolve({
-          files: new Map(files),
-          problems: new Map(),
-          skipped: this.skipped,
-        });
+        const texts = [...this.files].filter(([path]) => !this.skipped.includes(path));
+        return Promise.resolve({ ...readingOf(new Map(texts)), skipped: this.skipped });
       },
     });
   }
 
+  /** The server leads meanwhile. */
   async pass(seconds: number): Promise<void> {
     for (let second = 0; second <= seconds; second += 3) {
-      await this.#manifests.poll();
+      await this.#running.poll();
+      await this.#running.lead();
       this.#api.clock.advance(3000);
     }
   }
@@ -56,7 +64,7 @@ export class Server {
   }
 
   async problem(): Promise<string> {
-    return (await this.client.list(configMaps, RECORDS)).items[0].data.problem;
+    return (await listRecords(this.client)).get("a.yaml")!.problem;
   }
 
   /** As `balsa status` lists them. */
@@ -84,8 +92,9 @@ export class Server {
   }
 
   async create(object: KubeObject): Promise<KubeObject> {
-    const placed = withMetadata(object, { namespace: "default" });
-    await this.client.create((await findServedKind(this.client, object))!, structuredClone(placed));
+    const resource = (await findServedKind(this.client, object))!;
+    const placed = resource.namespaced ? withMetadata(object, { namespace: "default" }) : object;
+    await this.client.create(resource, structuredClone(placed));
     return (await this.find(object))!;
   }
 

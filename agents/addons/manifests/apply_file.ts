@@ -29,6 +29,8 @@ const BINDINGS = ["ClusterRoleBinding", "RoleBinding"].map((x) => `rbac.authoriz
 interface Failure {
   readonly type: string;
   readonly message: string;
+  /** False if the file has an error. */
+  readonly waits: boolean;
 }
 
 /**
@@ -63,11 +65,13 @@ export async function applyFile(
     }, (error) => {
       const { message } = errorOf(error);
       problems.push(`${placeOf(one)}: ${message}`);
-      failures.push({ type: typeOf(one.reference), message });
+      const waits = !isErrorOfText(errorOf(error), one, types);
+      failures.push({ type: typeOf(one.reference), message, waits });
     });
   }
   const checksum = problems.length === 0 ? content.checksum : "";
-  const removable = failures.length === 0 ? undefined : removableTypes(failures);
+  const isWaiting = failures.length > 0 && failures.every(({ waits }) => waits);
+  const removable = isWaiting ? removableTypes(failures) : undefined;
   const problem = problems.join("\n");
   return { ...record, checksum, problem, removable, entries: [...entries.values()] };
 }
@@ -77,7 +81,8 @@ export async function applyFile(
  * unless a binding is rejected, and an object is deleted if its successor waits for its place.
  */
 function removableTypes(failures: readonly Failure[]): readonly string[] {
-  const hasBinding = failures.some(({ type }) => BINDINGS.includes(type));
+  // A mistyped group or kind waits like a custom kind.
+  const hasBinding = failures.some(({ type }) => /rbac|Binding/.test(type));
   const waiting = [...Map.groupBy(failures, ({ type }) => type)]
     .filter(([_type, all]) => all.every(({ message }) => NO_ROOM.test(message)))
     .map(([type]) => type);

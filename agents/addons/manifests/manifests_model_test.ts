@@ -6,11 +6,15 @@
 import assert from "node:assert/strict";
 import { ADMIN, type RealApi, withApi } from "../../../tests/fakes/api_server.ts";
 import type { KubeObject } from "../../api/meta.ts";
-import { configMaps } from "../../api/resources.ts";
+import { configMaps, secrets } from "../../api/resources.ts";
 import { createInProcessClient } from "../../client/in_process.ts";
 import { SeededRandom } from "../../lab/random.ts";
 import type { DirectoryReading } from "./read_manifests.ts";
-import { Manifests } from "./run_manifests.ts";
+import {
+  CURRENT,
+  type RunningDeployer,
+  temporaryDataDir,
+} from "../../../tests/fakes/deployer_release.ts";
 import { scaled } from "../../../tests/scale.ts";
 
 const HISTORIES = scaled(80);
@@ -77,12 +81,6 @@ class FakeDirectory {
     return contents.flatMap(({ content }) => [...content.keys()]);
   }
 
-  /** Objects of files that were written before a time. */
-  namedSince(millis: number): readonly string[] {
-    const files = [...this.files.values()].filter(({ modifiedMillis }) => modifiedMillis <= millis);
-    return files.flatMap(({ content }) => [...content.keys()]);
-  }
-
   read(): DirectoryReading {
     if (this.trouble === "unreadable") {
       return { files: new Map(), problems: new Map([["", "Input/output error"]]) };
@@ -94,13 +92,13 @@ class FakeDirectory {
   }
 }
 
-/** A server of the cluster, with its own directory. */
+/** The only server. `tests/fakes/deployer_history.ts` has several. */
 interface ModelServer {
-  readonly name: string;
   readonly directory: FakeDirectory;
   /** All objects that a file has ever contained, by path. */
   readonly past: Map<string, Set<string>>;
-  manifests: Manifests;
+  readonly dataDir: string;
+  deployer: RunningDeployer;
   /** Time of its next start. */
   upMillis: number;
 }
@@ -109,9 +107,7 @@ class History {
   readonly log: string[] = [];
   readonly #api: RealApi;
   readonly #random: SeededRandom;
-  readonly #servers: readonly ModelServer[];
-  /** The server whose files are changed now. */
-  #server: ModelServer;
+  readonly #server: ModelServer;
   readonly #client;
   #version = 0;
   /** Time when each object was last in a file. */
@@ -123,33 +119,30 @@ class History {
     this.#api = api;
     this.#random = new SeededRandom(seed);
     this.#client = createInProcessClient({ port: api.server.port, user: ADMIN });
-    const names = seed % 3 === 0 ? ["s1", "s2"] : [""];
-    this.#servers = names.map((name) => {
-      const directory = new FakeDirectory();
-      const manifests = this.#start(name, directory);
-      return { name, directory, manifests, past: new Map(), upMillis: 0 };
-    });
-    this.#server = this.#servers[0];
+    const directory = new FakeDirectory();
+    const dataDir = temporaryDataDir();
+    const deployer = this.#start(dataDir, directory);
+    this.#server = { directory, dataDir, deployer, past: new Map(), upMillis: 0 };
   }
 
   async run(): Promise<void> {
     for (let step = 0; step < STEPS; step++) {
-      this.#server = this.#pick(this.#servers)!;
       await this.#change();
       await this.#wait(this.#random.below(4) === 0 ? 40 : this.#random.below(12));
     }
-    for (const { directory } of this.#servers) directory.trouble = "none";
+    this.#server.directory.trouble = "none";
     this.log.push("no more changes");
     await this.#wait(QUIET_SECONDS);
     await this.#compare();
   }
 
-  #start(server: string, directory: FakeDirectory): Manifests {
-    return new Manifests("manifests", {
+  #start(dataDir: string, directory: FakeDirectory): RunningDeployer {
+    return CURRENT.start(dataDir, {
       client: this.#client,
+      secrets: this.#api.server.ownSecrets,
       clock: this.#api.clock,
       log: () => {},
-      server,
+      server: "",
       read: () => Promise.resolve(directory.read()),
     });
   }
@@ -158,23 +151,21 @@ class History {
     for (let second = 0; second < seconds; second++) {
       this.#api.clock.advance(1000);
       const nowMillis = this.#api.clock.nowMillis();
-      for (const { directory } of this.#servers) {
-        directory.tick(nowMillis);
-        // Servers know the files of others only from the objects that were applied from them.
-        const named = this.#isShared
-          ? directory.namedSince(nowMillis - SETTLED_SECONDS * 1000)
-          : directory.named();
-        for (const name of named) this.#lastNamed.set(name, nowMillis);
-      }
+      const { directory } = this.#server;
+      directory.tick(nowMillis);
+      // The stored files stay in effect while the directory can't be read.
+      const named = directory.trouble === "none" ? directory.named() : [];
+      for (const name of named) this.#lastNamed.set(name, nowMillis);
       if (nowMillis / 1000 % 3 === 0) await this.#poll(nowMillis);
     }
   }
 
   async #poll(nowMillis: number): Promise<void> {
     const before = await this.#cluster();
-    for (const { manifests, upMillis } of this.#servers) {
-      if (nowMillis >= upMillis) await manifests.poll();
-    }
+    const { deployer, upMillis } = this.#server;
+    if (nowMillis < upMillis) return;
+    await deployer.poll();
+    await deployer.lead();
     const after = await this.#cluster();
     for (const name of before.keys()) {
       if (after.has(name)) continue;
@@ -194,7 +185,7 @@ class History {
 
   async #compare(): Promise<void> {
     const cluster = await this.#cluster();
-    const files = this.#servers.flatMap(({ directory }) => [...directory.files.values()]);
+    const files = [...this.#server.directory.files.values()];
     for (const name of OBJECTS) {
       const versions = files.flatMap(({ content }) => content.get(name) ?? []).map(String);
       const found = cluster.get(name);
@@ -202,10 +193,6 @@ class History {
         assert(versions.includes(found!), `${name} is ${found}, and in files ${versions}`);
       } else if (!this.#left.has(name)) assert.equal(found, undefined, `${name} has no file`);
     }
-  }
-
-  get #isShared(): boolean {
-    return this.#servers.length > 1;
   }
 
   async #change(): Promise<void> {
@@ -221,12 +208,9 @@ class History {
       () => this.#deleteObject(),
       () => this.#restart(),
       () => this.#restart(),
-      // A file that one server can't read is unknown to the others.
-      ...(this.#isShared ? [] : [
-        () => this.#writeSlowly(),
-        () => this.#writeSlowly(),
-        () => this.#hide(),
-      ]),
+      () => this.#writeSlowly(),
+      () => this.#writeSlowly(),
+      () => this.#hide(),
     ];
     await changes[this.#random.below(changes.length)]();
   }
@@ -239,9 +223,7 @@ class History {
   #some(): Content {
     const count = this.#random.below(4);
     const names = this.#random.shuffled(OBJECTS).slice(0, count);
-    // Different versions of an object on several servers are a user error.
-    const next = () => this.#isShared ? 1 : ++this.#version;
-    return new Map(names.map((name) => [name, next()]));
+    return new Map(names.map((name) => [name, ++this.#version]));
   }
 
   #put(path: string, content: Content): void {
@@ -258,7 +240,7 @@ class History {
 
   #say(text: string): void {
     const seconds = this.#api.clock.nowMillis() / 1000 % 100_000;
-    this.log.push(`${seconds}: ${this.#server.name} ${text}`);
+    this.log.push(`${seconds}: ${text}`);
   }
 
   #write(path = this.#pick(PATHS)!, content = this.#some()): void {
@@ -375,10 +357,10 @@ class History {
   /** Files can change while no server runs. */
   #restart(): void {
     const server = this.#server;
-    const seconds = this.#isShared ? 0 : this.#random.below(40);
+    const seconds = this.#random.below(40);
     server.upMillis = this.#api.clock.nowMillis() + seconds * 1000;
     this.#say(`the server stops, and starts at ${server.upMillis / 1000 % 100_000}`);
-    server.manifests = this.#start(server.name, server.directory);
+    server.deployer = this.#start(server.dataDir, server.directory);
   }
 
   #hide(): void {
@@ -390,9 +372,8 @@ class History {
 
 async function removeAll(api: RealApi): Promise<void> {
   const client = createInProcessClient({ port: api.server.port, user: ADMIN });
-  for (const namespace of ["default", "kube-system"]) {
-    await client.deleteCollection(configMaps, { namespace });
-  }
+  await client.deleteCollection(configMaps, { namespace: "default" });
+  await client.deleteCollection(secrets, { namespace: "kube-system" });
 }
 
 Deno.test("no sequence of changes to the manifests directory deletes an object that is in a file", () =>

@@ -3,17 +3,12 @@
  * records.
  */
 import assert from "node:assert/strict";
-import {
-  type Entry,
-  formatRecord,
-  type ManifestRecord,
-  NO_RECORD,
-  parseRecord,
-  recordName,
-} from "./manifest_records.ts";
+import { parseEarlierRecord } from "./earlier_records.ts";
+import { type Entry, type ManifestRecord, NO_RECORD } from "./manifest_records.ts";
 import { identityOf, type ObjectReference } from "./object_reference.ts";
 import { type ManifestFile, planManifests, PRUNE_MILLIS, runsOnce } from "./plan_manifests.ts";
 import { manifestsAmong, parseManifest } from "./read_manifests.ts";
+import { nameOf } from "./stored_values.ts";
 
 const reference = (text: string): ObjectReference => {
   const [apiVersion, kind, namespace, name] = text.split(" ");
@@ -39,15 +34,16 @@ const recordFor = (...objects: string[]): ManifestRecord => ({
 function plan(
   files: Record<string, ManifestFile>,
   records: Record<string, ManifestRecord>,
-  quietMillis: number | null = PRUNE_MILLIS,
+  quietMillis = PRUNE_MILLIS,
 ): string {
   const observed = Object.entries(files).map(([path, content]) => {
     const objects = content.objects
       .map((one) => ({ ...one, checksum: "current", isApplied: one.reference.name !== "missing" }));
-    return [path, { ...content, objects }] as const;
+    return [path, { ...content, objects, revision: 1 }] as const;
   });
   const state = { files: new Map(observed), records: new Map(Object.entries(records)) };
-  return planManifests({ ...state, foreign: [], quietMillis }).flatMap(({ apply, remove }) => [
+  const absent = new Map([["deleted", "was deleted"]]);
+  return planManifests({ ...state, absent, quietMillis }).flatMap(({ apply, remove }) => [
     ...apply.map((one) => `apply ${one.reference.name}`),
     ...remove.map(({ name }) => `remove ${name}`),
   ]).join(", ");
@@ -59,7 +55,7 @@ Deno.test("an object is removed once the files are quiet, regardless of its API 
     a: recordFor("v1 Service a web", "apps/v1 Deployment a old", "policy/v1beta1 X a b"),
   };
   assert.equal(plan({ a }, records), "remove old");
-  for (const quiet of [PRUNE_MILLIS - 1, null]) assert.equal(plan({ a }, records, quiet), "");
+  assert.equal(plan({ a }, records, PRUNE_MILLIS - 1), "");
 });
 
 Deno.test("an object is kept while another file, or its record, contains it", async () => {
@@ -105,27 +101,16 @@ Deno.test("each path has its own record, with any characters", () => {
     ...["магазин.yaml", "блог.yaml", "データ.yaml", "apps/web.yaml", "apps-web.yaml"],
     ...["Apps-Web.yaml", "App (1).yaml", "-.yaml", `${"x".repeat(250)}.yaml`],
   ];
-  const names = [...paths, ...paths].map((path, at) =>
-    recordName(at < paths.length ? "" : "s1", path)
-  );
-  assert.equal(new Set(names).size, 2 * paths.length);
+  const names = paths.map((path) => nameOf("record", path));
+  assert.equal(new Set(names).size, paths.length);
   for (const name of names) assert.match(name, /^[a-z0-9]([-a-z0-9]{0,251}[a-z0-9])$/);
 });
 
-Deno.test("a record is read unchanged, and other ConfigMaps are ignored", () => {
-  const entries = [{}, { isIntended: true }, { isRemoved: true }]
-    .map((state, at) => ({ ...reference(`v1 Pod a p${at}`), ...state }));
-  const record = { checksum: "abc", entries, problem: "line 3: no" };
-  const formatted = formatRecord("s1", "apps/Web app.yaml", record);
-  const { dropped, intended, objects } = formatted.data;
-  assert.doesNotMatch(dropped + intended + objects, /p2/, "1.4.0 would delete it");
-  const stored = parseRecord(formatted);
-  const name = recordName("s1", "apps/Web app.yaml");
-  assert.deepEqual(stored, { name, file: "apps/Web app.yaml", server: "s1", record });
-  assert.equal(parseRecord({ metadata: { name: "x" } }), null);
+Deno.test("other ConfigMaps, and the damaged parts of an earlier record, are ignored", () => {
+  assert.equal(parseEarlierRecord({ metadata: { name: "x" } }), null);
   for (const objects of ["{", "{}", "[1]", '[{"kind":"Pod"}]']) {
     const data = { file: "a.yaml", checksum: "abc", objects };
-    assert.deepEqual(parseRecord({ metadata: { name: "x" }, data })?.record.entries, []);
+    assert.deepEqual(parseEarlierRecord({ metadata: { name: "x" }, data })?.entries, []);
   }
 });
 

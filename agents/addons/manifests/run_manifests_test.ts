@@ -1,5 +1,5 @@
 /**
- * Tests of the manifests directory with a real API server: upgrades, data of users, other servers.
+ * Tests of the manifests directory with a real API server: upgrades, errors and data of users.
  */
 import assert from "node:assert/strict";
 import { apiTest } from "../../../tests/fakes/api_server.ts";
@@ -22,7 +22,6 @@ import {
   deployments,
   jobs,
   namespaces,
-  resourceQuotas,
   secrets,
   serviceAccounts,
   serviceCidrs,
@@ -30,8 +29,8 @@ import {
 import { internalError } from "../../api/status.ts";
 import { CONTENTS, encode } from "../helm/revisions.ts";
 import { checksumOf } from "./manifest_records.ts";
-import { forgetRecords } from "./record_store.ts";
-import { RECORDS, Server } from "../../../tests/fakes/manifests_server.ts";
+import { listRecords } from "./record_store.ts";
+import { Server } from "../../../tests/fakes/manifests_server.ts";
 
 const configMap = (name: string, value = "1") =>
   `apiVersion: v1\nkind: ConfigMap\nmetadata: {name: ${name}}\ndata: {v: "${value}"}\n---\n`;
@@ -50,25 +49,21 @@ function oldRecord(name: string, file: string, text: string, objects: readonly s
   } as KubeObject;
 }
 
-apiTest("records of an earlier version are continued under their new names", async (api) => {
+apiTest("an object that is removed during an upgrade is deleted", async (api) => {
   const server = new Server(api);
-  const text = configMap("one") + configMap("two");
-  server.files.set("apps/web.yaml", text);
-  await server.pass(3);
-  // Restores the state that the earlier version would have stored; `two` is removed from the file
-  // during the upgrade.
-  await server.client.deleteCollection(configMaps, RECORDS);
-  const old = oldRecord("manifest-apps-web.yaml", "apps/web.yaml", text, ["one", "two"]);
+  const objects = [];
+  for (const name of ["one", "two"]) {
+    const { metadata: { uid } } = await server.create(objectOf("v1 ConfigMap", name));
+    objects.push({ apiVersion: "v1", kind: "ConfigMap", namespace: "default", name, uid });
+  }
+  const old = oldRecord("manifest-web.yaml", "web.yaml", configMap("one") + configMap("two"), []);
+  old.data.objects = JSON.stringify(objects);
   await server.client.create(configMaps, old);
-  const upgraded = new Server(api);
-  upgraded.files.set("apps/web.yaml", configMap("one"));
-  await upgraded.pass(6);
-  assert.deepEqual(await upgraded.names(), ["one", "two"]);
-  const { items } = await upgraded.client.list(configMaps, RECORDS);
-  assert.deepEqual(items.map(({ data }) => data.file), ["apps/web.yaml"]);
-  assert.notEqual(items[0].metadata.name, "manifest-apps-web.yaml");
-  await upgraded.pass(20);
-  assert.deepEqual(await upgraded.names(), ["one"]);
+  server.files.set("web.yaml", configMap("one"));
+  await server.pass(6);
+  assert.deepEqual(await server.names(), ["one", "two"]);
+  await server.pass(20);
+  assert.deepEqual(await server.names(), ["one"]);
 });
 
 apiTest(
@@ -92,7 +87,7 @@ apiTest("an interrupted upload deletes nothing, whenever it is resumed", async (
   await server.pass(600);
   assert.deepEqual(await server.names(), ["one", "two"]);
   assert.equal(server.logged.length, 1);
-  assert.match(server.logged[0], /^dir\/a\.yaml ends within a line of its previous version/);
+  assert.match(server.logged[0], /manifests\/a\.yaml ends within a line of its previous version/);
   // Users remove whole lines.
   server.files.set("a.yaml", configMap("one").trimEnd());
   await server.pass(60);
@@ -112,10 +107,10 @@ apiTest(
     await server.pass(30);
     // `three` was removed together with its file, which keeps its objects.
     assert.deepEqual(await server.names(), ["one", "three"]);
-    const { items } = await server.client.list(configMaps, RECORDS);
-    assert.deepEqual(items.map(({ data }) => [data.file, data.removed]), [
-      ["a.yaml", "[]"],
-      ["b.yaml", "[]"],
+    const records = await listRecords(server.client);
+    assert.deepEqual(Array.from(records, ([file, { entries }]) => [file, entries.length]), [
+      ["a.yaml", 1],
+      ["b.yaml", 1],
     ]);
   },
 );
@@ -167,30 +162,6 @@ apiTest(
     assert.deepEqual(await server.names(), ["kept", "mine"]);
   },
 );
-
-apiTest("an object is kept while the file of another server contains it", async (api) => {
-  const [first, second] = [new Server(api, "s1"), new Server(api, "s2")];
-  for (const { files } of [first, second]) files.set("a.yaml", configMap("both"));
-  for (const server of [first, second]) await server.pass(3);
-  first.files.set("a.yaml", "# nothing\n");
-  await first.pass(60);
-  assert.deepEqual(await first.names(), ["both"]);
-  assert.deepEqual(await first.kept(), ["ConfigMap default/both: a.yaml of server s2 names it"]);
-  second.files.set("a.yaml", "# nothing\n");
-  await second.pass(60);
-  await first.pass(60);
-  assert.deepEqual(await first.names(), []);
-});
-
-apiTest("no object is kept for a server that was removed from the cluster", async (api) => {
-  const [first, second] = [new Server(api, "s1"), new Server(api, "s2")];
-  for (const { files } of [first, second]) files.set("a.yaml", configMap("both"));
-  for (const server of [first, second]) await server.pass(3);
-  await forgetRecords(first.client, "s2");
-  first.files.set("a.yaml", "# nothing\n");
-  await first.pass(30);
-  assert.deepEqual(await first.names(), []);
-});
 
 const WEB = { namespace: "default", name: "web" };
 
@@ -469,20 +440,6 @@ apiTest("the first start after 1.4.0 applies only what had ignored fields", asyn
   assert.equal((await server.find(objects[0]))!.data.v, "edited");
 });
 
-apiTest("a server with an outdated file rolls nothing back, and status names it", async (api) => {
-  const servers = ["s1", "s2", "s3"].map((name) => new Server(api, name));
-  for (const server of servers) await server.write([settings("app")]);
-  assert.deepEqual(await servers[0].problems(), []);
-  for (const server of servers.slice(0, 2)) await server.write([settings("app", "2")]);
-  await new Server(api, "s3").write([settings("app")], 60);
-  assert.equal((await servers[0].find(settings("app")))!.data.v, "2");
-  assert.deepEqual(await servers[0].problems(), [
-    "manifest a.yaml differs between servers: s1, s2 / s3",
-  ]);
-  await servers[0].write([settings("app")]);
-  assert.equal((await servers[0].find(settings("app")))!.data.v, "1", "a user can go back");
-});
-
 const { accessModes, resources } = claim("data").spec;
 const LOGIN = objectOf("v1 Secret", "login", { stringData: { password: "a" } });
 const DATA = [
@@ -706,24 +663,40 @@ apiTest("status lists what files and charts have left, while it exists", async (
   assert.match((await server.kept())[0], /one: its file b.yaml is excluded by b.yaml.skip$/);
 });
 
-apiTest("a file is applied although a quota rejects its record", async (api) => {
+const nodePort = (name: string, nodePort = 30080) =>
+  objectOf("v1 Service", name, { spec: { type: "NodePort", ports: [{ port: 80, nodePort }] } });
+
+apiTest("a Service with a fixed port can be renamed", async (api) => {
   const server = new Server(api);
-  const quotaOf = (configmaps: string) => ({
-    ...withMetadata(objectOf("v1 ResourceQuota", "few"), { namespace: "kube-system" }),
-    spec: { hard: { configmaps } },
-  });
-  const full = await server.client.create(resourceQuotas, quotaOf("0"));
-  const status = { hard: { configmaps: "0" }, used: { configmaps: "0" } };
-  const target = { namespace: "kube-system", name: "few" };
-  await server.client.patch(
-    resourceQuotas,
-    { ...target, subresource: "status" },
-    { type: "application/merge-patch+json", body: { status } },
-  );
-  // Without a controller, the quota's status still rejects the record afterwards.
-  await assert.rejects(server.write([quotaOf("9")]), /exceeded quota/);
-  const { metadata, spec } = await server.client.get(resourceQuotas, target);
-  assert.deepEqual([metadata.uid, spec.hard], [full.metadata.uid, { configmaps: "9" }]);
+  await server.write([nodePort("web"), settings("old")]);
+  await server.write([nodePort("shop")], 21);
+  assert.deepEqual(await server.existing([nodePort("web"), nodePort("shop")]), ["shop"]);
+  await server.pass(30);
+  assert.deepEqual([await server.problems(), await server.names()], [[], []]);
+});
+
+apiTest("a Service stays if its successor is invalid, or waits for something else", async (api) => {
+  const server = new Server(api);
+  await server.write([nodePort("web")]);
+  for (const next of [nodePort("shop", 1), withMetadata(nodePort("shop"), { namespace: "no" })]) {
+    await server.write([next], 60);
+    assert.deepEqual(await server.existing([nodePort("web")]), ["web"]);
+  }
+});
+
+apiTest("a permission is revoked while another object of its file waits", async (api) => {
+  const server = new Server(api);
+  const roleRef = { apiGroup: "rbac.authorization.k8s.io", kind: "ClusterRole", name: "admin" };
+  const binding = objectOf("rbac.authorization.k8s.io/v1 RoleBinding", "guest", { roleRef });
+  const waiting = (object: KubeObject) => withMetadata(object, { namespace: "later" });
+  await server.write([binding]);
+  const mistakes = [waiting(binding), { ...binding, kind: "RoleBindng" }, web({ replicas: -1 })];
+  for (const mistake of mistakes) {
+    await server.write([mistake], 60);
+    assert.deepEqual(await server.existing([binding]), ["guest"], mistake.kind);
+  }
+  await server.write([waiting(settings("a"))], 18);
+  assert.deepEqual(await server.existing([binding]), []);
 });
 
 apiTest("a key that is removed from a Secret's stringData is deleted", async (api) => {

@@ -1,11 +1,13 @@
 /** Tests of a cluster that is saved during writes, lost, and restored in another place. */
 import assert from "node:assert/strict";
 import { join } from "node:path";
+import { listValues } from "../../../agents/addons/manifests/stored_values.ts";
+import { chart, formatObjects } from "../../fakes/manifest_objects.ts";
 import { configMaps } from "../../../agents/api/resources.ts";
 import { freePort } from "../../free_port.ts";
 import { balsa, clientOf, Kubectl, makeDataDir, run, startCluster } from "../../system/cluster.ts";
 import { requireTool, systemTest } from "../../system/tools.ts";
-import { until } from "../../until.ts";
+import { until, untilPasses } from "../../until.ts";
 
 const QUIET = ["--cri", "none", "--hollow-nodes", "0"];
 
@@ -30,11 +32,17 @@ systemTest(
         acknowledged.push(metadata.name);
       }
     };
+    await Deno.mkdir(join(dataDir, "helm/static"), { recursive: true });
+    await Deno.writeTextFile(join(dataDir, "helm/static/demo.tgz"), "chart");
+    for (const name of ["helm/static", "manifests"]) {
+      await Deno.symlink(".", `${dataDir}/${name}/all`);
+    }
+    const demo = chart("demo", { chart: "https://%{KUBERNETES_API}%/static/demo.tgz" });
+    await Deno.writeTextFile(join(dataDir, "manifests/demo.yaml"), formatObjects([demo]));
+    await untilPasses(async () => assert.equal((await listValues(client, "chart")).size, 1));
     const writing = write();
     await until(() => acknowledged.length >= 50, 20);
     const before = [...acknowledged];
-    await Deno.mkdir(join(dataDir, "helm/static"), { recursive: true });
-    await Deno.writeTextFile(join(dataDir, "helm/static/demo.tgz"), "chart");
     const saved = await balsa("snapshot", "save", "--data-dir", dataDir);
     isWriting = false;
     await writing;
@@ -52,7 +60,7 @@ systemTest(
     const file = join(elsewhere, "saved.balsa");
     const restored = await balsa("snapshot", "restore", file, "-d", restoredDir, ...passphrase);
     assert.equal(restored.code, 0, restored.stderr);
-    assert.equal(await Deno.readTextFile(join(restoredDir, "helm/static/demo.tgz")), "chart");
+    assert.match(await Deno.readTextFile(join(restoredDir, "manifests/demo.yaml")), /HelmChart/);
     // It would name the old cluster.
     await assert.rejects(Deno.stat(join(restoredDir, "kubeconfig")), Deno.errors.NotFound);
     const again = await startCluster({ dataDir: restoredDir, port, flags: QUIET });
@@ -60,6 +68,8 @@ systemTest(
     const names = await new Kubectl("kubectl-1.36", access).ok("get configmaps -o name");
     const found = new Set(names.split("\n").map((name) => name.replace("configmap/", "")));
     assert.deepEqual(before.filter((name) => !found.has(name)), []);
+    await balsa("manifests", "extract", restoredDir, "--data-dir", restoredDir);
+    assert.equal(await Deno.readTextFile(join(restoredDir, "helm/static/demo.tgz")), "chart");
     assert.equal(await again.stop(), 0);
 
     const extracted = join(elsewhere, "extracted");

@@ -1,0 +1,174 @@
+/** Tests of the one set of manifests and charts that the servers of a cluster share. */
+import assert from "node:assert/strict";
+import { Buffer } from "node:buffer";
+import { randomBytes } from "node:crypto";
+import { dirname, join } from "node:path";
+import { apiTest, type RealApi } from "../../../tests/fakes/api_server.ts";
+import { temporaryDataDir } from "../../../tests/fakes/deployer_release.ts";
+import {
+  chart,
+  formatObjects,
+  job,
+  objectOf,
+  rejectingPolicy,
+  withMetadata,
+} from "../../../tests/fakes/manifest_objects.ts";
+import { Server } from "../../../tests/fakes/manifests_server.ts";
+import { jobs, secrets } from "../../api/resources.ts";
+import { extractStoredFiles, listStoredFiles } from "../../operations/stored_files.ts";
+import { STATIC_URL } from "../helm/helm_calls.ts";
+import { StoredCharts } from "../helm/stored_charts.ts";
+import { listValues, nameOf, selectorOf } from "./stored_values.ts";
+
+const settings = (name: string, v = "1") => objectOf("v1 ConfigMap", name, { data: { v } });
+const versionIn = async (server: Server) => (await server.find(settings("app")))!.data.v;
+const STORED = { namespace: "kube-system", name: nameOf("manifest", "a.yaml") };
+
+apiTest("the last change wins, and an outdated or empty server changes nothing", async (api) => {
+  const [first, second, third] = ["s1", "s2", "s3"].map((name) => new Server(api, name));
+  await first.write([settings("app"), settings("old")]);
+  await second.write([settings("app", "2")], 30);
+  first.restart();
+  for (const server of [first, third]) await server.pass(60);
+  assert.deepEqual([await versionIn(first), await first.names()], ["2", ["app"]]);
+  assert.deepEqual([await first.problems(), await first.kept()], [[], []]);
+  first.restart();
+  await first.write([settings("app", "3")]);
+  assert.equal(await versionIn(first), "3", "a change while the server was stopped counts");
+});
+
+apiTest("a lost server holds no object, and its files stay in effect", async (api) => {
+  const [lost, other] = ["s1", "s2"].map((name) => new Server(api, name));
+  lost.files.set("b.yaml", formatObjects([settings("only")]));
+  for (const server of [lost, other]) await server.write([settings("both")]);
+  await api.ask("DELETE", "/api/v1/namespaces/default/configmaps/only");
+  await other.write([], 30);
+  assert.deepEqual(await other.names(), ["only"]);
+});
+
+apiTest("a file that any server deletes leaves its objects, and is not applied", async (api) => {
+  const [first, second] = ["s1", "s2"].map((name) => new Server(api, name));
+  for (const server of [first, second]) await server.write([settings("app")]);
+  second.files.clear();
+  await second.pass(3);
+  first.restart();
+  await first.pass(60);
+  assert.deepEqual(await first.kept(), ["ConfigMap default/app: its file a.yaml was deleted"]);
+});
+
+apiTest("a server submits a change again if the store has lost it", async (api) => {
+  const [first, second] = ["s1", "s2"].map((name) => new Server(api, name));
+  await first.write([settings("app")]);
+  const earlier = await first.client.get(secrets, STORED);
+  await second.write([settings("app", "2")]);
+  await api.server.ownSecrets.write({ put: [earlier], remove: [], expected: new Map() });
+  await first.pass(3);
+  assert.equal(await versionIn(first), "1");
+  second.restart();
+  await second.pass(3);
+  assert.equal(await versionIn(first), "2");
+});
+
+apiTest("a policy that rejects ConfigMaps and Secrets does not repeat a Job", async (api) => {
+  const server = new Server(api);
+  for (const one of rejectingPolicy(["configmaps", "secrets"])) await server.create(one);
+  const secret = { metadata: { namespace: "kube-system", name: "a" } };
+  await assert.rejects(server.client.create(secrets, secret), /denied/);
+  await server.write([job("migrate")]);
+  const target = { namespace: "default", name: "migrate" };
+  await server.client.delete(jobs, target, { propagationPolicy: "Background" });
+  await server.pass(60);
+  assert.deepEqual([(await server.client.list(jobs)).items, server.logged], [[], []]);
+});
+
+apiTest("a file that needs several Secrets is stored whole, and leaves no part", async (api) => {
+  const server = new Server(api);
+  const count = async () =>
+    (await server.client.list(secrets, selectorOf("manifest"))).items.length;
+  for (const v of ["1", "2"]) {
+    const comment = `# ${randomBytes(1_200_000).toString("base64")}\n`;
+    server.files.set("a.yaml", comment + formatObjects([settings("app", v)]));
+    await server.pass(0);
+    assert.deepEqual([await versionIn(server), await count()], [v, 3]);
+  }
+  await server.write([settings("app", "3")]);
+  assert.equal(await count(), 1);
+});
+
+apiTest("a client can neither create nor change a stored manifest", async (api) => {
+  const server = new Server(api);
+  const { client } = server;
+  await server.write([settings("app")]);
+  const stored = await client.get(secrets, STORED);
+  const changed = { ...stored, data: { ...stored.data, content: "" } };
+  await assert.rejects(client.update(secrets, changed), /immutable/);
+  // The rotation of encryption keys makes such an update.
+  await client.update(secrets, structuredClone(stored));
+  assert.equal((await listValues(client, "manifest")).size, 1);
+  await client.delete(secrets, STORED);
+  await client.create(secrets, structuredClone(withMetadata(stored, { resourceVersion: "" })));
+  assert.equal((await listValues(client, "manifest")).size, 0);
+  await server.write([settings("app", "2")]);
+  assert.equal(await versionIn(server), "2");
+});
+
+/** A server with a real directory of charts. */
+function chartsOf(api: RealApi, { client }: Server, files: Record<string, string | Uint8Array>) {
+  const dataDir = temporaryDataDir();
+  const write = (path: string, content: string | Uint8Array) => {
+    const file = join(dataDir, "helm/static", path);
+    Deno.mkdirSync(dirname(file), { recursive: true });
+    Deno.writeFileSync(file, typeof content === "string" ? Buffer.from(content) : content);
+  };
+  for (const [path, content] of Object.entries(files)) write(path, content);
+  const deps = { client, secrets: api.server.ownSecrets, clock: api.clock, log: () => {} };
+  return { charts: new StoredCharts(dataDir, deps), dataDir, write };
+}
+
+const chartAt = (name: string, path: string) => chart(name, { chart: STATIC_URL + path });
+
+apiTest("a chart is stored while a HelmChart names it, and reaches any leader", async (api) => {
+  const server = new Server(api);
+  const files = { "a.tgz": "one", "unnamed.tgz": "", "b/Chart.yaml": "two" };
+  const holder = chartsOf(api, server, { ...files, "huge.tgz": new Uint8Array(17 * 2 ** 20) });
+  Deno.symlinkSync(".", join(holder.dataDir, "helm/static/b/latest"));
+  const leader = chartsOf(api, server, {});
+  const fetch = async (path: string, inner = "") => {
+    const target = join(temporaryDataDir(), "chart");
+    const problem = await leader.charts.fetch(STATIC_URL + path, target);
+    return problem ?? Deno.readTextFileSync(join(target, inner));
+  };
+  const stored = async () => [...(await listValues(server.client, "chart")).keys()];
+  await server.write([chartAt("a", "a.tgz"), chartAt("b", "b"), chartAt("huge", "huge.tgz")]);
+  assert.match(await fetch("a.tgz"), /^no server has helm\/static\/a.tgz/);
+  await holder.charts.submit();
+  assert.deepEqual(await stored(), ["a.tgz", "b", "huge.tgz"]);
+  assert.deepEqual([await fetch("a.tgz"), await fetch("b", "Chart.yaml")], ["one", "two"]);
+  assert.match(await fetch("huge.tgz"), /huge.tgz: it has more than 16 MiB/);
+  leader.write("a.tgz", "replaced");
+  assert.equal(await fetch("a.tgz"), "replaced");
+  await holder.charts.submit();
+  assert.equal(await fetch("a.tgz"), "replaced");
+  await server.write([chartAt("b", "b")], 30);
+  assert.deepEqual(await stored(), ["b"]);
+});
+
+apiTest("the stored files are listed, and written out without replacing one", async (api) => {
+  const server = new Server(api);
+  const { client } = server;
+  server.files.set("apps/broken.yaml", "kind: {\n");
+  await server.write([chartAt("a", "a.tgz")]);
+  await chartsOf(api, server, { "a.tgz": "one" }).charts.submit();
+  const dataDir = temporaryDataDir();
+  const list = async () =>
+    (await listStoredFiles({ client, dataDir })).map((x) => `${x.path} ${x.here} ${x.state}`);
+  assert.match((await list()).join(), /a.tgz absent stored,.*a.yaml absent applied,.* line \d/);
+  assert.equal((await extractStoredFiles(client, dataDir)).length, 3);
+  const file = join(dataDir, "manifests/a.yaml");
+  assert.equal(Deno.readTextFileSync(file), server.files.get("a.yaml"));
+  assert.equal(Deno.statSync(file).mode! % 0o1000, 0o600);
+  assert.deepEqual(await extractStoredFiles(client, dataDir), []);
+  Deno.writeTextFileSync(file, "# Mine\n");
+  assert.match((await list()).join(), /a.tgz same stored,.*a.yaml differs applied/);
+  await assert.rejects(extractStoredFiles(client, dataDir), /a.yaml differs from the cluster's/);
+});
