@@ -23,7 +23,14 @@ const PART_BYTES = 512 * 1024;
 /** A transaction of the store can have 128 operations. */
 const MAX_REMOVALS = 100;
 
-export type ValueKind = "manifest" | "record" | "chart";
+/** The types of the Secrets. */
+const TYPES = {
+  manifest: "balsa.dev/manifest",
+  record: "balsa.dev/record",
+  chart: "balsa.dev/chart",
+} as const;
+
+export type ValueKind = keyof typeof TYPES;
 
 export interface StoreAccess {
   readonly client: Client;
@@ -46,7 +53,7 @@ interface Head<About> {
 
 /** Selects the Secrets of a kind. */
 export function selectorOf(kind: ValueKind): { namespace: string; fieldSelector: string } {
-  return { namespace: NAMESPACE, fieldSelector: `type=${typeOf(kind)}` };
+  return { namespace: NAMESPACE, fieldSelector: `type=${TYPES[kind]}` };
 }
 
 /**
@@ -170,10 +177,6 @@ function prefixOf(kind: ValueKind): string {
   return `balsa-${kind}-`;
 }
 
-function typeOf(kind: ValueKind): string {
-  return `balsa.dev/${kind}`;
-}
-
 function uidOf(name: string): string {
   return checksumOf(name).replace(/^(.{8})(.{4})(.{4})(.{4})(.{12}).*/, "$1-$2-$3-$4-$5");
 }
@@ -186,5 +189,5 @@ function formatSecret(
 ): KubeObject {
   const creationTimestamp = formatTime(clock.nowMillis());
   const metadata = { name, namespace: NAMESPACE, uid: uidOf(name), creationTimestamp };
-  return { apiVersion: "v1", kind: "Secret", metadata, type: typeOf(kind), immutable: true, data };
+  return { apiVersion: "v1", kind: "Secret", metadata, type: TYPES[kind], immutable: true, data };
 }
