@@ -98,6 +98,8 @@ async function stateOf(client: Client, namespace: string): Promise<object> {
   return { objects: fieldsOf(own), revisions };
 }
 
+const charts = { fetch: () => assert.fail("the chart is not a stored one") };
+
 systemTest("the model of helm acts like Helm 3 and 4", ["helm-3", "helm"], async () => {
   const dataDir = await makeDataDir();
   const flags = ["--cri", "none", "--hollow-nodes", "0"];
@@ -105,7 +107,8 @@ systemTest("the model of helm acts like Helm 3 and 4", ["helm-3", "helm"], async
   const client = await clientOf(cluster);
   try {
     await client.create(customResourceDefinitions, WIDGETS);
-    const source = await writeChart(dataDir, "generic", GENERIC_TEMPLATE);
+    await writeChart(dataDir, "generic", GENERIC_TEMPLATE);
+    const source = join(dataDir, "helm/static/charts/generic");
     const { ca, certificate, privateKey, server } = await readKubeconfig(
       join(dataDir, "kubeconfig"),
     );
@@ -118,7 +121,7 @@ systemTest("the model of helm acts like Helm 3 and 4", ["helm-3", "helm"], async
     for (const [major, tool] of HELMS) {
       Deno.env.set("PATH", `${dirname(requireTool(tool))}:/usr/bin:/bin`);
       const helms = {
-        [`real${major}`]: createHelm(deps, new AbortController().signal),
+        [`real${major}`]: createHelm({ ...deps, charts }, new AbortController().signal),
         [`model${major}`]: modelOfHelm(major, client, Date.now),
       };
       for (const name in helms) await client.create(namespaces, { metadata: { name } });
