@@ -418,11 +418,12 @@ class History {
       () => this.#moveData(app),
       () => this.#convert(app),
       () => this.#startOrStop(app),
-      // The previous release knows no Job that has run since the upgrade, and fails with the policy.
+      // The previous release knows no Job that has run since the upgrade, fails with the policy, and
+      // marks the objects that kubectl has applied as kept.
       ...this.#previous === undefined
         ? [() => this.#placeJob(), () => this.#placeJob(), () => this.#rejectConfigMaps()]
         : [() => this.#undo(), () => this.#undo()],
-      () => this.#applyWithKubectl(),
+      ...this.#previous === undefined ? [() => this.#applyWithKubectl()] : [],
       () => this.#abandon(app),
       () => this.#raiseOperator(),
       () => this.#interruptUninstall(app),
