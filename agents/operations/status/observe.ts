@@ -102,7 +102,7 @@ export function observeStatus(
     const kept = remember(CLOCKS_MILLIS, () => observeKeptObjects(client));
     const refusals = remember(CLOCKS_MILLIS, () => observeWaiting(client, ownNodes.list()));
     const creations = remember(CLOCKS_MILLIS, () => observeFailedCreations(client, workloads));
-    const manifests = remember(CLOCKS_MILLIS, () => listRecords(client).catch(() => []));
+    const manifests = remember(CLOCKS_MILLIS, () => listRecords(client).catch(() => undefined));
     const podCount = remember(0, () => countPods(client));
     const paths = remember(PATHS_MILLIS, () => observePaths(dataDir));
     try {
