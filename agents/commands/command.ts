@@ -27,6 +27,8 @@ interface Definition<Sections extends FlagSections> {
    * CONFIG_FLAGS, or the installed server's settings for a command with `-d`.
    */
   readonly configuration?: (args: readonly string[]) => Promise<Configuration>;
+  /** See `ParseOptions`. It is for commands whose results would not show that an input was dropped. */
+  readonly rejectsRepeats?: true;
   /** @returns problems of flags in combination */
   readonly check?: (flags: FlagValues<Sections>) => readonly string[] | Promise<readonly string[]>;
   /** Errors: rejects with StartupError if the user can solve the problem. */
@@ -62,7 +64,8 @@ export type CommandList = Readonly<Record<string, Entry>>;
 export function defineCommand<const Sections extends FlagSections>(
   definition: Definition<Sections>,
 ): Command {
-  const { description, sections, operands = [], check = () => [], run } = definition;
+  const { description, sections, operands = [], check = () => [], run, rejectsRepeats } =
+    definition;
   const usesCluster = Object.values<FlagTable>(sections).some((table) => "data-dir d" in table);
   const { configuration = usesCluster ? installedFlags : () => NOTHING_CONFIGURED } = definition;
   const isConfigurable = Object.values<FlagTable>(sections).includes(CONFIG_FLAGS);
@@ -71,7 +74,7 @@ export function defineCommand<const Sections extends FlagSections>(
       ? await readConfiguration(sections, args, Deno.env.toObject())
       : await configuration(args);
     const environment = (name: string) => values.get(name)?.texts;
-    const parsed = parseFlags(sections, args, { operands, environment });
+    const parsed = parseFlags(sections, args, { operands, environment, rejectsRepeats });
     if (parsed.kind === "help") return parsed;
     const others = parsed.kind === "problems" ? parsed.problems : await check(parsed.values);
     const all = [...problems, ...others];

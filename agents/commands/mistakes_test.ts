@@ -37,6 +37,7 @@ const MISTAKES: readonly (readonly [args: string, line: RegExp])[] = [
     "simulate --with-controllers --manifests @app.yaml --demand 100",
     /--demand can't be combined with --with-controllers: /,
   ],
+  ["simulate --nodes n --pods a --pods b", /--pods takes one value, but is set to a and to b$/],
   ["simulate --kubeconfig @forbidden", /^balsa simulate: go away$/],
   ["simulate --snapshot @text", /--snapshot \S+text: .* with balsa snapshot extract$/],
   ["advise nodes --snapshot a --recording b", /name one cluster, not --snapshot and --recording$/],

@@ -73,6 +73,7 @@ export const command = defineCommand({
     "  balsa simulate --nodes nodes.csv --pods pods.csv --policy best-fit,fgd --demand 130\n" +
     "  balsa simulate --trace KTH-SP2.swf --load 0.9 --policy fifo,easy-backfill --html report.html\n" +
     "  balsa simulate --recording monday.cbor --seeds 42..46 --all-metrics --moved 3",
+  rejectsRepeats: true,
   sections,
   check,
   run,

@@ -52,8 +52,8 @@ export const TIME_FLAGS = {
         : { problem: `must be a share of the capacity up to ${MAX_LOAD}, such as 0.9` };
     })),
     "",
-    "change the times between arrivals, and use fewer nodes if necessary, until the pods request " +
-    "this share of the capacity over time, e.g. 0.9",
+    "change the times between arrivals until the pods request this share of the capacity over " +
+    "time, e.g. 0.9",
   ],
   "estimates": [
     optional(single("FACTOR[..FACTOR]", parseFactors)),

@@ -78,6 +78,16 @@ export function estimate(values: readonly number[]): Estimate {
   return { mean, low: mean - half, high: mean + half };
 }
 
+/**
+ * The geometric mean, with an interval that is a ratio around it. It suits rates and times that
+ * were measured: they vary by factors, and no interval of them can include 0.
+ * @param values above 0
+ */
+export function ratioEstimate(values: readonly number[]): Estimate {
+  const { mean, low, high } = estimate(values.map((value) => Math.log(value)));
+  return { mean: Math.exp(mean), low: Math.exp(low), high: Math.exp(high) };
+}
+
 /** @returns the standard deviation of a sample */
 export function deviationOf(values: readonly number[]): number {
   const mean = meanOf(values);

@@ -10,10 +10,7 @@ import type { NodeTable } from "../rows/node_table.ts";
 import type { PodSpecRow } from "../rows/pod_row.ts";
 import { MAX_NODE_SCORE, type Plugin } from "./plugin.ts";
 
-/** The largest node of the paper. Amounts are measured by it, unless the cluster has a larger one. */
-const LARGEST_CPU_MILLI = 128_000;
-const LARGEST_GPU_MILLI = 8 * GPU_MILLI;
-
+/** The most that one node has. The paper measures amounts by the largest node of its cluster, too. */
 interface Largest {
   readonly cpuMilli: number;
   readonly gpuMilli: number;
@@ -51,16 +48,21 @@ function largestOf(table: NodeTable): Largest {
   const { rows, alive, cpuAllocatable, gpus, structureGeneration: generation } = table;
   const known = LARGEST.get(table);
   if (known?.generation === generation) return known;
-  let cpuMilli = LARGEST_CPU_MILLI;
+  let cpuMilli = 1;
+  let gpuMilli = 0;
   for (let row = 0; row < rows; row++) {
-    if (alive[row] !== 0) cpuMilli = Math.max(cpuMilli, cpuAllocatable[row]);
+    if (alive[row] === 0) continue;
+    cpuMilli = Math.max(cpuMilli, cpuAllocatable[row]);
+    if (gpus.width > 0) gpuMilli = Math.max(gpuMilli, gpus.count[row] * GPU_MILLI);
   }
-  const gpuMilli = Math.max(LARGEST_GPU_MILLI, gpus.width * GPU_MILLI);
   LARGEST.set(table, { cpuMilli, gpuMilli, generation });
   return { cpuMilli, gpuMilli };
 }
 
-/** Amounts that a pod leaves free on a row, half CPU, half GPU, 0..1 of the largest node. */
+/**
+ * Amounts that a pod leaves free on a row, 0..1 of the largest node. CPUs and GPUs count half each,
+ * unless no node has GPUs.
+ */
 function leftover(
   { cpuAllocatable, cpuRequested, gpus }: NodeTable,
   spec: Request,
@@ -68,6 +70,7 @@ function leftover(
   largest: Largest,
 ) {
   const cpu = cpuAllocatable[row] - cpuRequested[row] - spec.nonzeroCpuMilli;
+  if (largest.gpuMilli === 0) return cpu / largest.cpuMilli;
   const gpu = gpus.freeOf(row) - gpuMilliOf(spec);
   return cpu / largest.cpuMilli * 0.5 + gpu / largest.gpuMilli * 0.5;
 }
@@ -93,6 +96,7 @@ export const createWorstFit: () => Plugin = plugin(
 export const createDotProduct: () => Plugin = plugin("DotProduct", (table, spec, row, largest) => {
   const cpuFree = table.cpuAllocatable[row] - table.cpuRequested[row];
   const cpu = cpuFree / largest.cpuMilli * (spec.nonzeroCpuMilli / largest.cpuMilli);
+  if (largest.gpuMilli === 0) return Math.trunc(MAX_NODE_SCORE * (1 - cpu));
   const gpu = table.gpus.freeOf(row) / largest.gpuMilli * (gpuMilliOf(spec) / largest.gpuMilli);
   return Math.trunc(MAX_NODE_SCORE * (1 - (cpu + gpu) / 2));
 });
@@ -101,7 +105,7 @@ export const createDotProduct: () => Plugin = plugin("DotProduct", (table, spec,
 export const createGpuClustering: () => Plugin = plugin(
   "GpuClustering",
   ({ gpus }, { gpu }, row, largest) =>
-    gpu === undefined ? 0 : clusteringScore(gpus, gpu, row, largest),
+    gpu === undefined || largest.gpuMilli === 0 ? 0 : clusteringScore(gpus, gpu, row, largest),
 );
 
 const QUARTER = MAX_NODE_SCORE / 4;

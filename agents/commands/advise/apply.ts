@@ -10,6 +10,7 @@ export const command = defineCommand({
     "budgets and quotas they reach, and which pods they evict. Only reads the cluster. Exit code 1 =\n" +
     "an object is rejected, a rollout stalls, or a pod is left without a node.\n" +
     "Example: balsa advise apply -f release-42.yaml",
+  rejectsRepeats: true,
   sections: {
     "Cluster": SOURCE_FLAGS,
     "Flags": {

@@ -11,6 +11,7 @@ export const command = defineCommand({
     "to a temporary fork. For each kind of node, prints the smallest change that would let the next\n" +
     "pod fit; further pods can need more. Exit code 1 = some don't fit.\n" +
     "Example: balsa advise fit -f app.yaml",
+  rejectsRepeats: true,
   sections: {
     "Cluster": SOURCE_FLAGS,
     "Flags": {

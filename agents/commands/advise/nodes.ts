@@ -18,6 +18,7 @@ export const command = defineCommand({
     "removal; then the cheapest set of nodes found, the savings, and the steps in a safe order. Only\n" +
     "reads the cluster.\n" +
     "Example: balsa advise nodes --prices prices.yaml",
+  rejectsRepeats: true,
   sections: {
     "Cluster": SOURCE_FLAGS,
     "Flags": {

@@ -9,6 +9,7 @@ export const command = defineCommand({
     "workloads that are left without a ready pod: for how long, why, and what prevents it. Only reads\n" +
     "the cluster. Exit code 1 = a workload goes down, or keeps a drain from ending.\n" +
     "Example: balsa advise resilience -o html > resilience.html",
+  rejectsRepeats: true,
   sections: { "Cluster": SOURCE_FLAGS, "Flags": OUTPUT_FLAG },
   check: checkSource,
   run: resilienceCommand,

@@ -9,6 +9,7 @@ export const command = defineCommand({
     "long similar pods have run. Only reads the cluster. Exit code 1 = it will not start.\n" +
     "Example: balsa advise start job/train -n research",
   operands: ["POD|JOB"],
+  rejectsRepeats: true,
   sections: { "Cluster": SOURCE_FLAGS, "Flags": { ...NAMESPACE_FLAG, ...OUTPUT_FLAG } },
   check: checkSource,
   run: (flags, [target]) => startCommand(flags, target),

@@ -9,6 +9,7 @@ export const command = defineCommand({
     "standard input and prints observations, one line of JSON each. The program uses the interface of\n" +
     "policies, or only chooses nodes (agents/docs/research/learning.md).\n" +
     "Example: python3 agent.py balsa experiment env --nodes nodes.csv --pods pods.csv --demand 130",
+  rejectsRepeats: true,
   sections: {
     "Workloads": EXPERIMENT_FLAGS,
     "Flags": {

@@ -23,6 +23,7 @@ export const command = defineCommand({
     "  kubectl wait --for condition=complete --timeout 24h job/experiment\n" +
     "  kubectl logs --selector job-name=experiment --tail -1 > parts.log\n" +
     "  balsa experiment merge parts.log",
+  rejectsRepeats: true,
   sections: {
     "Job": {
       "image": [required(name), "", "image with the pack"],

@@ -8,6 +8,7 @@ export const command = defineCommand({
     "their files, directories with .jsonl or .log files, or one file with all lines from kubectl logs.\n" +
     "Example: balsa experiment merge parts --out results",
   operands: ["PARTS..."],
+  rejectsRepeats: true,
   sections: { "Results": { "out": [path, "results", "directory for the results"] } },
   async run({ out }, parts) {
     const { mergeCommand } = await import("../../lab/experiment/commands.ts");

@@ -9,6 +9,7 @@ export const command = defineCommand({
     "of Balsa, results, digests and instructions. balsa experiment verify checks it.\n" +
     "Example: balsa experiment pack experiment.yaml --out artifact",
   operands: ["EXPERIMENT"],
+  rejectsRepeats: true,
   sections: {
     "Pack": {
       ...DATA_FLAG,

@@ -11,6 +11,7 @@ export const command = defineCommand({
     "the 1,020 runs of that paper.\n" +
     "Example: balsa experiment run beware-of-fragmentation --data kubernetes-scheduler-simulator",
   operands: ["EXPERIMENT"],
+  rejectsRepeats: true,
   sections: {
     "Experiment": {
       ...DATA_FLAG,

@@ -14,6 +14,7 @@ export const command = defineCommand({
     "with --held-out, so that a search can't adapt to them.\n" +
     "Example: balsa experiment score mine.ts --experiment experiment.yaml --held-out --baseline fgd",
   operands: ["POLICY"],
+  rejectsRepeats: true,
   sections: {
     "Workloads": {
       ...EXPERIMENT_FLAGS,

@@ -8,6 +8,7 @@ export const command = defineCommand({
     "results bit for bit. The exit code is 1 if anything differs. It runs the code of the pack's policies.\n" +
     "Example: balsa experiment verify artifact --part 1/16",
   operands: ["PACK"],
+  rejectsRepeats: true,
   sections: { "Runs": { ...PART_FLAG, ...CORES_FLAG } },
   async run({ part, cores }, [pack]) {
     const { verifyCommand } = await import("../../lab/experiment/verify.ts");

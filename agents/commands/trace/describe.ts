@@ -6,6 +6,7 @@ import { checkWorkloadFlags, sourceOf, WORKLOAD_FLAGS } from "../workload_flags.
 export const command = defineCommand({
   description: "Summarises a trace: nodes, pods, their requests, arrival times and run times.\n" +
     "Example: balsa trace describe --trace clusterdata/",
+  rejectsRepeats: true,
   sections: {
     "Workload": WORKLOAD_FLAGS,
     "Results": outputFlag("json"),

@@ -6,6 +6,7 @@ import { checkWorkloadFlags, sourceOf, WORKLOAD_FLAGS } from "../workload_flags.
 export const command = defineCommand({
   description: "Writes a part of a trace to a file, as input for balsa simulate --trace.\n" +
     "Example: balsa trace sample --trace clusterdata/ --sample 1 --out small.cbor",
+  rejectsRepeats: true,
   sections: {
     "Workload": WORKLOAD_FLAGS,
     "Results": { "out": [required(path), "", "write the sample to this new file"] },

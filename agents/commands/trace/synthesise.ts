@@ -5,13 +5,14 @@ import { checkWorkloadFlags, sourceOf, WORKLOAD_FLAGS } from "../workload_flags.
 
 export const command = defineCommand({
   description:
-    "Writes a new trace that resembles another one, of any size: it samples the pods and the times\n" +
-    "between them.\n" +
+    "Writes a new trace that resembles another one, of any size: it samples whole jobs, and the\n" +
+    "times between them.\n" +
     "Example: balsa trace synthesise --trace clusterdata/ --count 1000000 --out large.cbor",
+  rejectsRepeats: true,
   sections: {
     "Workload": WORKLOAD_FLAGS,
     "Results": {
-      "count": [integer(1, 10_000_000), "10000", "number of pods"],
+      "count": [integer(1, 10_000_000), "10000", "number of jobs"],
       "node-count": [
         optional(integer(1, 1_000_000)),
         "",
@@ -25,6 +26,6 @@ export const command = defineCommand({
   async run(flags) {
     const { synthesiseCommand } = await import("../../lab/simulate/trace/command.ts");
     const { count, nodeCount, seed, out } = flags;
-    return await synthesiseCommand(sourceOf(flags)!, { pods: count, nodes: nodeCount, seed }, out);
+    return await synthesiseCommand(sourceOf(flags)!, { jobs: count, nodes: nodeCount, seed }, out);
   },
 });

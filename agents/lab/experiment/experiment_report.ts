@@ -2,6 +2,7 @@
 import { compareAll, type Comparison } from "../simulation/analysis/compare.ts";
 import { appliesTo, type Figure, figuresOf } from "../simulation/analysis/figures.ts";
 import { nameOf } from "../report/format_table.ts";
+import { warningsAsHtml } from "../report/format_html.ts";
 import { barChart } from "../report/bar_chart.ts";
 import { drawCharts } from "../report/charts.ts";
 import { cellsOf, comparisonTable, headsOf, legendOf } from "../report/comparison_table.ts";
@@ -88,6 +89,7 @@ export function reportOf({ manifest, runs }: ExperimentResults): ExperimentRepor
   const problems = problemsOf(compared);
   const sections = [
     ...problems.map(warning),
+    ...[...workloads].flatMap(([name, own]) => warningsAsHtml(own, `workload ${name}: `)),
     ...[...tables.values()].map(tableAsHtml),
     ...figures.values().map(chart),
     heading("All metrics"),

@@ -3,6 +3,7 @@ import { compare, type Difference } from "../simulation/analysis/compare.ts";
 import { formatBound, formatEstimate, isMarked, isTelling, SAME_WORKLOAD } from "./format_table.ts";
 import { markOf, withoutVerdicts } from "./format_table.ts";
 import { formatMoves } from "../simulation/analysis/moved.ts";
+import type { RunResult } from "../simulation/run.ts";
 import { drawCharts } from "./charts.ts";
 import { chart, formatPage, type Markup, markup, paragraph, warning } from "./page.ts";
 import { definitionsAsHtml, provenanceAsHtml } from "./provenance_html.ts";
@@ -17,6 +18,12 @@ function formatMark(difference: Difference | null): string | Markup {
   if (verdict === "same") return ` ${markOf(difference)}`;
   const size = effect === null ? "" : ` ${Math.abs(effect).toFixed(1)}`;
   return markup` <span class="${verdict}">${MARKS[verdict]}${size}</span>`;
+}
+
+/** The notes and warnings of the runs, such as that policies knew the true durations. */
+export function warningsAsHtml(runs: readonly RunResult[], prefix = ""): Markup[] {
+  const lines = new Set(runs.flatMap(({ warnings = [] }) => warnings));
+  return [...lines].map((line) => paragraph(`Note: ${prefix}${line.replace(/^note: /, "")}.`));
 }
 
 export function formatHtml(
@@ -43,6 +50,7 @@ export function formatHtml(
     ),
     seeds > 1 && policies.length > 1 && problems[0] === "" ? paragraph(legend) : null,
     ...notes.map((text) => paragraph(`Note: ${text}.`)),
+    ...warningsAsHtml(runs),
     ...drawCharts(runs).values().map(chart),
     moves && markup`<h2>Pods that moved</h2><pre>${formatMoves(moves)}</pre>`,
     definitionsAsHtml(figures.map(({ figure }) => figure)),

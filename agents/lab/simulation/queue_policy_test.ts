@@ -117,8 +117,8 @@ Deno.test("checkpoints, restarts and migrations delay the end of a job", () => {
     [evict, lose, 135],
     [migrate, lose, 135],
     [evict, { ...lose, checkpointEveryMillis: 10_000 }, 105],
-    // At half speed, 17.5 s of work are done after 35 s, and 10 s are saved.
-    [evict, { ...lose, checkpointEveryMillis: 10_000, checkpointMillis: 10_000 }, 215],
+    // After 35 s, the second checkpoint is incomplete. The other 90 s of work need eight more.
+    [evict, { ...lose, checkpointEveryMillis: 10_000, checkpointMillis: 10_000 }, 205],
   ] as const;
   for (const [policy, costs, seconds] of cases) {
     const { result } = record(policy, NODES, ONE, { costs });

@@ -106,7 +106,8 @@ Deno.test("counts of nodes, limits of gangs and costs of checkpoints apply, or a
   assert.equal(await makespanOf(GPU_NODE, gang("10")), 10);
   await assert.rejects(makespanOf(GPU_NODE, gang("")), /line 3: time_limit differs from job-1/);
   const checkpointCost = 1000;
-  assert.equal(await makespanOf(GPU_NODE, jobs, { checkpointCost, checkpointEvery: 10_000 }), 330);
+  assert.equal(await makespanOf(GPU_NODE, jobs, { checkpointCost, checkpointEvery: 10_000 }), 327);
+  assert.equal(await makespanOf(GPU_NODE, jobs, { checkpointCost, checkpointEvery: 101_000 }), 300);
   await assert.rejects(makespanOf(GPU_NODE, jobs, { checkpointCost }), /set --checkpoint-every/);
   const evicted = [`${jobs[0]},priority`, "0,100,8,0", "50,10,8,1"];
   const saving = { checkpointCost, onEviction: "save", policies: ["srtf"] } as const;
@@ -432,4 +433,30 @@ Deno.test("pods that ran before a recording count in no waiting or completion ti
   const metrics = metricsOf(await simulateTrace({ ...trace, pods, isRecorded: true }, "default"));
   const { waiting_mean_seconds: waiting, job_waiting_mean_seconds: ofJobs } = metrics;
   assert.deepEqual([waiting, ofJobs, metrics.completion_mean_seconds], [5, 5, 15]);
+});
+
+Deno.test("best-fit and worst-fit distinguish small nodes", async () => {
+  const nodes = (cpus: number, count: number) => [
+    "sn,cpu_milli,memory_mib,count",
+    `n,${1000 * cpus},65536,${count}`,
+  ];
+  const head = "arrival,duration,cpus";
+  const tiny = [head, ...Array(300).fill("0,100,0.2")];
+  const runs = await simulateFiles(nodes(2, 100), tiny, { policies: ["best-fit", "worst-fit"] });
+  assert.deepEqual(runs.map((it) => it.nodes_used), [30, 100]);
+  const pairs = [head, "0,100,5.5", "0,100,6", "0,100,1.5", "0,100,2.5"];
+  assert.equal(await makespanOf(nodes(8, 2), pairs, { policies: ["best-fit"] }), 100);
+});
+
+Deno.test("a column user and JobIDs that sacct has cut off are rejected", async () => {
+  const users = ["arrival,duration,cpus,user", "0,10,1,a"];
+  await assert.rejects(makespanOf(CPU_NODES, users), /column user .* rename it to tenant/);
+  const tasks = (ids: readonly string[]) => [
+    "JobID|JobIDRaw|Submit|Elapsed|NCPUS",
+    ...ids.map((id) => `${id}|2026-03-02T08:00:00|01:00:00|64`),
+  ];
+  const cut = tasks(["48211907_10+|", "48211907_10+|"]);
+  await assert.rejects(simulateLog("sacct.txt", cut, GPU_NODE), /JobID 48211907_10\+ is cut off/);
+  const raw = tasks(["48211907_10+|1", "48211907_10+|2"]);
+  assert.equal((await simulateLog("sacct.txt", raw, GPU_NODE))[0].makespan_seconds, 7200);
 });

@@ -4,13 +4,20 @@
  */
 import { Decoder, Encoder } from "cbor-x";
 import type { NodeRow, PodSpecRow } from "../../../scheduler/mod.ts";
+import type { SimulatedPod, Workload } from "../workload.ts";
 
 /**
- * Times are milliseconds since 1970. Version 1, which `balsa trace` writes, has no `changed`,
- * `preempted` or `omission`, and its recorded specs lack volumes and default spreading.
+ * Times are milliseconds since 1970. Version 1 has no `changed`, `preempted` or `omission`, and its
+ * recorded specs lack volumes and default spreading. `balsa record` writes version 2. Version 3 is
+ * that of `balsa trace`, and adds the members `workload` and `job`.
  */
 export type RecordedEvent =
-  | { readonly kind: "start"; readonly formatVersion: 1 | 2; readonly atMillis: number }
+  | {
+    readonly kind: "start";
+    readonly formatVersion: 1 | 2 | 3;
+    readonly atMillis: number;
+    readonly workload?: Omit<Workload, "nodes" | "nodeChanges" | "pods">;
+  }
   /** All events before it describe the initial state. */
   | { readonly kind: "synced"; readonly atMillis: number }
   | { readonly kind: "node"; readonly atMillis: number; readonly node: NodeRow }
@@ -25,6 +32,7 @@ export type RecordedEvent =
     readonly spec: number;
     /** True if it was never seen pending. */
     readonly hasNode?: true;
+    readonly job?: Omit<SimulatedPod, "name" | "spec" | "arrivalMillis">;
   }
   | {
     readonly kind: "bound";
@@ -90,7 +98,7 @@ export function readEvents(bytes: Uint8Array): ReadEvents {
   }
   const [first] = events;
   if (first?.kind !== "start") throw new SyntaxError(NO_RECORDING);
-  if (first.formatVersion <= 2) return { events, isCut };
+  if (first.formatVersion <= 3) return { events, isCut };
   throw new SyntaxError(`format version ${first.formatVersion} is newer than this balsa reads`);
 }
 

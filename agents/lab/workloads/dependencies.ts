@@ -133,7 +133,7 @@ export function checkDependencies(workload: Workload, isExcerpt = false): Worklo
   }
   const note = `dependencies on names that are not in the workload (${unknown.length}, such as ` +
     `${unknown[0]}) are ignored`;
-  return { ...workload, assumptions: [...assumptions, note] };
+  return { ...workload, assumptions: [...new Set([...assumptions, note])] };
 }
 
 /** @returns the pods in groups that no gang and no dependency divides */

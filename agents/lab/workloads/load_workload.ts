@@ -62,8 +62,9 @@ export async function loadWorkload(
   checkSkipped(loaded.skipped);
   if (missing !== "") throw emptyWorkload(source, missing, loaded.skipped);
   const skippedRows = source.kind === "trace" ? loaded.skipped.length : 0;
+  const canLackPods = source.kind === "trace" || source.kind === "recording";
   const workload = {
-    ...withSlices(withWholeGpus(checkDependencies(loaded.workload, source.kind === "trace"))),
+    ...withSlices(withWholeGpus(checkDependencies(loaded.workload, canLackPods))),
     ...skippedRows > 0 && { skippedRows },
   };
   if (quotas === null) return { ...loaded, workload };

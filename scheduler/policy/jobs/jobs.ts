@@ -87,7 +87,7 @@ export class Jobs {
 
   /** @returns false if the running job has that speed */
   setSpeed(job: JobRecord, speed: number): boolean {
-    const progress = withSpeed(job.progress, this.#now, speed, this.#costsOf(job));
+    const progress = withSpeed(job.progress, this.#now, speed);
     if (progress === job.progress) return false;
     job.progress = progress;
     this.allocator.postpone(job.allocations, this.#now + this.#lengthOf(job, progress));

@@ -17,7 +17,13 @@ export interface Progress {
   readonly rate: number;
   /** Delay of the next start. */
   readonly owedMillis: number;
+  /** The rest of a periodic checkpoint that the job was writing when it had `doneMillis`. */
+  readonly writingMillis: number;
+  /** The costs of the current run; null = its periodic checkpoints take no time. */
+  readonly checkpoints: Pick<Costs, "checkpointEveryMillis" | "checkpointMillis"> | null;
 }
+
+type Position = Pick<Progress, "doneMillis" | "writingMillis">;
 
 export const NO_PROGRESS: Progress = {
   startMillis: null,
@@ -27,13 +33,37 @@ export const NO_PROGRESS: Progress = {
   worksFromMillis: 0,
   rate: 0,
   owedMillis: 0,
+  writingMillis: 0,
+  checkpoints: null,
 };
 
 /** After a "failure" the job has only its periodic checkpoints. */
 export type StopReason = "failure" | "evict" | "migrate" | "resize" | "end";
 
 export function doneAt(progress: Progress, nowMillis: number): number {
+  if (progress.checkpoints !== null) return positionAt(progress, nowMillis).doneMillis;
   return progress.doneMillis + Math.max(0, nowMillis - progress.worksFromMillis) * progress.rate;
+}
+
+/** A job stops to write a checkpoint each time that its work reaches a multiple of the interval. */
+function positionAt(progress: Progress, nowMillis: number): Position {
+  const { doneMillis, rate, checkpoints } = progress;
+  if (checkpoints === null) return { doneMillis: doneAt(progress, nowMillis), writingMillis: 0 };
+  const { checkpointEveryMillis: every, checkpointMillis } = checkpoints;
+  const workedMillis = Math.max(0, nowMillis - progress.worksFromMillis) - progress.writingMillis;
+  if (workedMillis < 0) return { doneMillis, writingMillis: -workedMillis };
+  const firstMillis = (Math.floor(doneMillis / every) + 1) * every;
+  const sinceFirstMillis = workedMillis - (firstMillis - doneMillis) / rate;
+  if (sinceFirstMillis < 0) {
+    return { doneMillis: doneMillis + workedMillis * rate, writingMillis: 0 };
+  }
+  const cycleMillis = checkpointMillis + every / rate;
+  const cycles = Math.floor(sinceFirstMillis / cycleMillis);
+  const afterWriteMillis = sinceFirstMillis - cycles * cycleMillis - checkpointMillis;
+  return {
+    doneMillis: firstMillis + cycles * every + Math.max(0, afterWriteMillis) * rate,
+    writingMillis: Math.max(0, -afterWriteMillis),
+  };
 }
 
 export function ranAt(progress: Progress, nowMillis: number): number {
@@ -43,8 +73,8 @@ export function ranAt(progress: Progress, nowMillis: number): number {
 }
 
 export function paused(before: Progress, nowMillis: number): Progress {
-  const [ranMillis, doneMillis] = [ranAt(before, nowMillis), doneAt(before, nowMillis)];
-  return { ...before, ranMillis, doneMillis, worksFromMillis: Infinity };
+  const ranMillis = ranAt(before, nowMillis);
+  return { ...before, ...positionAt(before, nowMillis), ranMillis, worksFromMillis: Infinity };
 }
 
 export function unpaused(before: Progress, nowMillis: number): Progress {
@@ -54,7 +84,13 @@ export function unpaused(before: Progress, nowMillis: number): Progress {
 
 /** @returns the time at which a running job has done an amount of work */
 export function finishOf(progress: Progress, workMillis: number): number {
-  return progress.worksFromMillis + Math.max(0, workMillis - progress.doneMillis) / progress.rate;
+  const { worksFromMillis, doneMillis, rate, checkpoints } = progress;
+  const endMillis = worksFromMillis + Math.max(0, workMillis - doneMillis) / rate;
+  if (checkpoints === null || workMillis <= doneMillis) return endMillis;
+  // A job writes no checkpoint at its end.
+  const { checkpointEveryMillis: every, checkpointMillis } = checkpoints;
+  const count = Math.ceil(workMillis / every) - 1 - Math.floor(doneMillis / every);
+  return endMillis + progress.writingMillis + count * checkpointMillis;
 }
 
 /** Like `finishOf`, but late enough that rounding does not leave `doneAt` just short. */
@@ -65,10 +101,7 @@ export function reachOf(progress: Progress, workMillis: number): number {
   return atMillis;
 }
 
-/**
- * The time for periodic checkpoints is spread evenly over the run.
- * @param share its running pods, divided by those that it requests
- */
+/** @param share its running pods, divided by those that it requests */
 export function started(
   before: Progress,
   nowMillis: number,
@@ -83,13 +116,13 @@ export function started(
     doneMillis: before.doneMillis,
     savedMillis: before.savedMillis,
     worksFromMillis: nowMillis + unpaidMillis + before.owedMillis,
-    rate: rateOf(share, costs),
+    rate: share,
     owedMillis: 0,
+    writingMillis: before.writingMillis,
+    checkpoints: costs.checkpointMillis > 0 && costs.checkpointEveryMillis < Infinity
+      ? costs
+      : null,
   };
-}
-
-function rateOf(speed: number, costs: Costs): number {
-  return speed / (1 + costs.checkpointMillis / costs.checkpointEveryMillis);
 }
 
 /**
@@ -100,12 +133,10 @@ export function withSpeed(
   before: Progress,
   nowMillis: number,
   speed: number,
-  costs: Costs,
 ): Progress {
-  const rate = rateOf(speed, costs);
-  if (rate === before.rate) return before;
+  if (speed === before.rate) return before;
   const worksFromMillis = Math.max(nowMillis, before.worksFromMillis);
-  return { ...before, doneMillis: doneAt(before, nowMillis), worksFromMillis, rate };
+  return { ...before, ...positionAt(before, nowMillis), worksFromMillis, rate: speed };
 }
 
 export function stopped(
@@ -115,8 +146,9 @@ export function stopped(
   costs: Costs,
 ): Progress {
   const { checkpointEveryMillis: every, checkpointMillis, savesOnEviction } = costs;
-  const done = doneAt(before, nowMillis);
-  const periodic = every === Infinity ? 0 : Math.floor(done / every) * every;
+  const { doneMillis: done, writingMillis } = positionAt(before, nowMillis);
+  const written = Math.floor(done / every) - (writingMillis > 0 ? 1 : 0);
+  const periodic = every === Infinity ? 0 : written * every;
   const lastSaved = Math.max(before.savedMillis, periodic);
   const continues = reason === "resize" || reason === "end";
   const saves = !continues && reason !== "failure" && savesOnEviction && done > lastSaved;
@@ -134,5 +166,7 @@ export function stopped(
     worksFromMillis: 0,
     rate: 0,
     owedMillis: delayMillis + (saves ? checkpointMillis : 0),
+    writingMillis: continues ? writingMillis : 0,
+    checkpoints: null,
   };
 }

@@ -18,6 +18,8 @@ export interface FlagType<T> {
   readonly bare?: string;
   /** Completion of the value in a shell: file names, or these words. */
   readonly completion?: "files" | readonly string[];
+  /** True if `parse` reads only the last text. */
+  readonly isSingle?: true;
 }
 
 /**
@@ -99,6 +101,8 @@ export interface ParseOptions {
   readonly operands?: readonly string[];
   /** A flag's value from elsewhere, by its first name; the command line wins. */
   readonly environment?: (name: string) => string | readonly string[] | undefined;
+  /** True if two values for a flag of one value are an error; otherwise the last one counts. */
+  readonly rejectsRepeats?: boolean;
 }
 
 /**
@@ -109,7 +113,7 @@ export interface ParseOptions {
 export function parseFlags<const Sections extends FlagSections>(
   sections: Sections,
   args: readonly string[],
-  { operands: wanted = [], environment = () => undefined }: ParseOptions = {},
+  { operands: wanted = [], environment = () => undefined, rejectsRepeats }: ParseOptions = {},
 ): ParsedFlags<Sections> {
   const flags = Object.values(sections).flatMap(flagsOf);
   const { given, operands, problems, isHelp } = readWords(flags, args, wanted.length > 0);
@@ -119,6 +123,9 @@ export function parseFlags<const Sections extends FlagSections>(
     const [name] = flag.names;
     const fromOutside = environment(name);
     const texts = given.get(flag) ?? (fromOutside === undefined ? undefined : [fromOutside].flat());
+    if (rejectsRepeats && flag.type.isSingle && new Set(texts).size > 1) {
+      problems.push(`--${name} takes one value, but is set to ${texts!.join(" and to ")}`);
+    }
     const parsed = valueOf(flag, texts);
     if ("value" in parsed) values[flag.member] = parsed.value;
     else problems.push(describeProblem(name, texts, parsed.problem));

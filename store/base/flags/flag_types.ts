@@ -7,7 +7,7 @@ export function single<T>(
   parse: (text: string) => Parsed<T>,
   more: Pick<FlagType<T>, "bare" | "completion"> = {},
 ): FlagType<T> {
-  return { placeholder, parse: (texts) => parse(texts[texts.length - 1]), ...more };
+  return { placeholder, parse: (texts) => parse(texts[texts.length - 1]), isSingle: true, ...more };
 }
 
 /** As `type`, and null if the flag is absent. */

@@ -68,6 +68,13 @@ def _progress(name):
     return property(get)
 
 
+_JOB_FIELDS = frozenset(
+    """id name tenant priority labels pods min_pods max_pods requests pod_requests arrival_millis
+    start_millis estimate_millis duration_millis ran_millis done_millis remaining_millis state nodes
+    gpus is_evictable""".split()
+)
+
+
 class Job:
     """A pod, or the pods of a gang. One object represents it until it ends."""
 
@@ -76,7 +83,7 @@ class Job:
     remaining_millis = _progress("remainingMillis")
 
     def __init__(self, cluster):
-        self._cluster = cluster
+        self.__dict__["_cluster"] = cluster
 
     @functools.cached_property
     def requests(self):
@@ -87,23 +94,30 @@ class Job:
         return Amounts(self._demands["podRequests"])
 
     def _update(self, record):
-        self._record, self._at_millis = record, self._cluster.now_millis
-        self.state, self.start_millis = record["state"], record["startMillis"]
-        self.nodes, self.gpus = record["nodes"], record["gpus"]
+        own = self.__dict__
+        own["_record"], own["_at_millis"] = record, self._cluster.now_millis
+        own["state"], own["start_millis"] = record["state"], record["startMillis"]
+        own["nodes"], own["gpus"] = record["nodes"], record["gpus"]
         if "name" not in record:
             return
-        self.id, self.name, self.tenant = record["id"], record["name"], record["tenant"]
-        self.priority, self.labels = record["priority"], record["labels"]
-        self.pods, self.min_pods = record["pods"], record["minPods"]
-        self.max_pods = record["maxPods"]
-        self._demands = record
-        self.__dict__.pop("requests", None)
-        self.__dict__.pop("pod_requests", None)
-        self.arrival_millis = record["arrivalMillis"]
-        self.estimate_millis = _unbounded(record["estimateMillis"])
-        self.is_evictable = record["isEvictable"]
+        own["id"], own["name"], own["tenant"] = record["id"], record["name"], record["tenant"]
+        own["priority"], own["labels"] = record["priority"], record["labels"]
+        own["pods"], own["min_pods"] = record["pods"], record["minPods"]
+        own["max_pods"] = record["maxPods"]
+        own["_demands"] = record
+        own.pop("requests", None)
+        own.pop("pod_requests", None)
+        own["arrival_millis"] = record["arrivalMillis"]
+        own["estimate_millis"] = _unbounded(record["estimateMillis"])
+        own["is_evictable"] = record["isEvictable"]
         if "durationMillis" in record:
-            self.duration_millis = _unbounded(record["durationMillis"])
+            own["duration_millis"] = _unbounded(record["durationMillis"])
+
+    def __setattr__(self, name, value):
+        """A policy can add its own attributes. The scheduler would not see a change of a field."""
+        if name in _JOB_FIELDS:
+            raise AttributeError("%s of a job is read-only; use the methods of the cluster" % name)
+        self.__dict__[name] = value
 
     def __getattr__(self, name):
         if name == "duration_millis":

@@ -1,11 +1,12 @@
 /** `balsa trace`: describes traces, and generates new ones. */
 import { fileProblem } from "../../../../store/base/files/text_file.ts";
 import { StartupError } from "../../../machine/startup_error.ts";
+import { mustFit } from "../../workloads/changes/check_fit.ts";
 import { printOmissions } from "../../workloads/describe_skipped.ts";
 import { loadWorkload, type WorkloadSource } from "../../workloads/load_workload.ts";
 import { EventEncoder } from "../../sources/recording_format.ts";
 import { toEvents } from "../../workloads/recording/from_workload.ts";
-import { requestedPods, type Workload } from "../../workload.ts";
+import type { Workload } from "../../workload.ts";
 import { describeTrace } from "./describe.ts";
 import { formatDescription } from "./format_description.ts";
 import { synthesise, type SyntheticSize } from "./synthesise.ts";
@@ -42,17 +43,7 @@ export async function synthesiseCommand(
 async function load(source: WorkloadSource): Promise<Workload> {
   const { workload, skipped } = await loadWorkload(source);
   printOmissions(workload, skipped);
-  if (
-    workload.pods.some((it) =>
-      it.gang || it.tenant || it.isSpot || it.estimateMillis || it.after || it.labels
-    )
-  ) {
-    console.error(
-      "note: the new file has priorities, but no gangs, tenants, estimates, spot pods, " +
-        "dependencies and own columns of pods",
-    );
-  }
-  return { ...workload, pods: requestedPods(workload.pods) };
+  return mustFit(workload, source) ? workload : { ...workload, isAsPublished: true };
 }
 
 const BATCH_EVENTS = 10_000;

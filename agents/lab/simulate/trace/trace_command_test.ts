@@ -2,6 +2,7 @@
 import assert from "node:assert/strict";
 import { EMPTY_NODE, EMPTY_SPEC } from "../../../../scheduler/mod.ts";
 import { EventEncoder, readEvents } from "../../sources/recording_format.ts";
+import { checkDependencies, linkedGroups } from "../../workloads/dependencies.ts";
 import { toEvents } from "../../workloads/recording/from_workload.ts";
 import { toWorkload } from "../../workloads/recording/to_workload.ts";
 import type { Workload } from "../../workload.ts";
@@ -55,7 +56,7 @@ Deno.test("a trace is read from its file unchanged", () => {
 });
 
 Deno.test("a synthetic trace can have any size, with the original's proportions", () => {
-  const size = { pods: 20_000, nodes: 50, seed: 7 };
+  const size = { jobs: 20_000, nodes: 50, seed: 7 };
   const made = synthesise(TRACE, size);
   const described = describeTrace(made);
   assert.deepEqual([described.pods, described.nodes], [20_000, 50]);
@@ -64,4 +65,25 @@ Deno.test("a synthetic trace can have any size, with the original's proportions"
   assert.deepEqual(synthesise(TRACE, size), made);
   assert.notDeepEqual(synthesise(TRACE, { ...size, seed: 8 }), made);
   assert.deepEqual(synthesise(TRACE, { ...size, nodes: null }).nodes, TRACE.nodes);
+});
+
+Deno.test("a synthetic trace has whole jobs, with their estimates, tenants and dependencies", () => {
+  const pod = { spec: SPECS[0], durationMillis: 5000, estimateMillis: 9000, tenant: "t" };
+  const pods = [
+    { ...pod, name: "a", gang: "g", arrivalMillis: 0 },
+    { ...pod, name: "b", gang: "g", arrivalMillis: 0 },
+    { ...pod, name: "c", after: ["g"], arrivalMillis: 700 },
+    { ...pod, name: "single", arrivalMillis: 1000 },
+  ];
+  const trace = { nodes: TRACE.nodes, pods, isPreemptive: true };
+  const made = synthesise(trace, { jobs: 200, nodes: null, seed: 1 });
+  const jobs = linkedGroups(checkDependencies(made).pods);
+  assert.equal(made.isPreemptive, true);
+  assert.deepEqual(jobs.map(([first]) => first.arrivalMillis / 1000), [...Array(200).keys()]);
+  assert.deepEqual(new Set(jobs.map(({ length }) => length)), new Set([1, 3]));
+  for (const [first, second, third] of jobs.filter(({ length }) => length > 1)) {
+    assert.deepEqual([second.gang, third.after], [first.gang, [first.gang]]);
+    assert.equal(third.arrivalMillis - first.arrivalMillis, 700);
+  }
+  assert(made.pods.every((it) => it.estimateMillis === 9000 && it.tenant === "t"));
 });

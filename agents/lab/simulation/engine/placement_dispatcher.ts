@@ -85,7 +85,7 @@ export abstract class PlacementDispatcher implements Dispatcher {
 
   setSpeed(running: readonly number[], speed: number, nowMillis: number): void {
     for (const at of running) {
-      const progress = withSpeed(this.#progress.get(at)!, nowMillis, speed, this.#costs!);
+      const progress = withSpeed(this.#progress.get(at)!, nowMillis, speed);
       const work = this.run.workload.pods[at].durationMillis ?? Infinity;
       this.#progress.set(at, progress);
       this.run.setEnd(at, finishOf(progress, work));

@@ -11,13 +11,15 @@ import {
 } from "../../workload.ts";
 import { slotsFor } from "./offered_load.ts";
 
-/**
- * Pods of Kubernetes objects can be meant to stay pending, and a sample can lack their nodes.
- * Errors: throws StartupError if a job with a duration exceeds the empty cluster, or its quota.
- */
-export function checkFit(workload: Workload, source: WorkloadSource): void {
+/** Pods of Kubernetes objects can be meant to stay pending, and a sample can lack their nodes. */
+export function mustFit(workload: Workload, source: WorkloadSource): boolean {
   const isLog = source.kind === "trace" && source.options.part >= 1 && !workload.isRecorded;
-  if (source.kind !== "tables" && !isLog) return;
+  return source.kind === "tables" || isLog;
+}
+
+/** Errors: throws StartupError if a job with a duration exceeds the empty cluster, or its quota. */
+export function checkFit(workload: Workload, source: WorkloadSource): void {
+  if (!mustFit(workload, source)) return;
   const hasRoom = workload.isAsPublished ? () => true : roomOn(everyNode(workload));
   const ending = requestedPods(workload.pods).filter(({ durationMillis }) =>
     durationMillis !== null

@@ -1,11 +1,11 @@
 /**
  * PURE. The load of a workload: the work that its pods request, divided by the work that its nodes
- * can do between the first arrival and the last. The resource with the highest load counts.
+ * can do between the first arrival and the last. The resource with the highest load counts, on all
+ * nodes or on those with the models of GPUs that some pods need.
  * Source: Feitelson, "Workload Modeling for Computer Systems Performance Evaluation" (2015).
  */
 import type { NodeRow, PodSpecRow } from "../../../../scheduler/mod.ts";
 import { StartupError } from "../../../machine/startup_error.ts";
-import { SeededRandom } from "../../random.ts";
 import { gpuMilliIn, gpuMilliOf, requestedPods, type Workload } from "../../workload.ts";
 
 /** The part of a run's result that shows a queue. */
@@ -50,19 +50,53 @@ const total = ({ ending, endless }: Load) => ending + endless;
  * @returns one per resource, the highest first; none if pods don't both arrive over time and end
  */
 export function loadsOf(workload: Workload, copies = 1): Load[] {
-  const { pods } = workload;
-  const lastMillis = pods.at(-1)?.arrivalMillis ?? 0;
-  const loads = RESOURCES.flatMap(({ name, offered, requested }) => {
-    const capacity = capacityOf(workload, offered) / copies;
-    let [ending, endless] = [0, 0];
-    for (const { spec, durationMillis, arrivalMillis } of requestedPods(pods)) {
-      if (durationMillis === null) endless += requested(spec) * (lastMillis - arrivalMillis);
-      else ending += requested(spec) * durationMillis;
-    }
-    if (capacity === 0) return [];
-    return [{ resource: name, ending: ending / capacity, endless: endless / capacity }];
+  const times = [...timesBySpec(workload)];
+  const loads = modelListsOf(times.map(([spec]) => spec)).flatMap((models) => {
+    const own = times.filter(([spec]) => isConfinedTo(models, spec));
+    const hasModel = ({ gpus }: NodeRow) =>
+      models.length === 0 || models.includes(gpus?.model ?? "");
+    return RESOURCES.flatMap(({ name, offered, requested }) => {
+      const capacity = capacityOf(workload, (node) => hasModel(node) ? offered(node) : 0) / copies;
+      if (capacity === 0) return [];
+      const loadOf = (kind: keyof RunTimes) =>
+        own.reduce((sum, [spec, millis]) => sum + requested(spec) * millis[kind], 0) / capacity;
+      const resource = models.length === 0
+        ? name
+        : `${name} of the nodes with ${models.join(", ")}`;
+      return [{ resource, ending: loadOf("ending"), endless: loadOf("endless") }];
+    });
   });
   return loads.some(({ ending }) => ending > 0) ? loads.sort((a, b) => total(b) - total(a)) : [];
+}
+
+/** Milliseconds of equal pods, divided as in `Load`. */
+interface RunTimes {
+  ending: number;
+  endless: number;
+}
+
+function timesBySpec({ pods }: Workload): Map<PodSpecRow, RunTimes> {
+  const lastMillis = pods.at(-1)?.arrivalMillis ?? 0;
+  const bySpec = new Map<PodSpecRow, RunTimes>();
+  for (const { spec, durationMillis, arrivalMillis } of requestedPods(pods)) {
+    const times = bySpec.get(spec) ?? { ending: 0, endless: 0 };
+    bySpec.set(spec, times);
+    if (durationMillis === null) times.endless += lastMillis - arrivalMillis;
+    else times.ending += durationMillis;
+  }
+  return bySpec;
+}
+
+/** @returns the distinct lists of GPU models that pods accept; the first is empty, for all nodes */
+function modelListsOf(specs: readonly PodSpecRow[]): (readonly string[])[] {
+  const lists = [[], ...specs.map(({ gpu }) => gpu?.models.toSorted() ?? [])];
+  return [...new Map(lists.map((models) => [models.join("|"), models])).values()];
+}
+
+function isConfinedTo(models: readonly string[], { gpu }: PodSpecRow): boolean {
+  if (models.length === 0) return true;
+  const accepted = gpu?.models ?? [];
+  return accepted.length > 0 && accepted.every((model) => models.includes(model));
 }
 
 /** The amount of all nodes, times the milliseconds between the first and the last arrival. */
@@ -83,16 +117,19 @@ function capacityOf({ nodes, nodeChanges = [], pods }: Workload, of: Resource["o
 /** With even arrivals, the middle 90 % of the pods take 0.9 of the time. */
 const BURST_SHARE = 0.5;
 
+const ROUNDING = 1e-9;
+
 const format = (value: number) => String(Number(value.toPrecision(2)));
 
 /**
- * Stretches or compresses the times between arrivals. If the arrivals would then end before the
- * longest pod, its work could not fill the cluster; nodes are left out instead.
+ * Stretches or compresses the times between arrivals. They can't be compressed into less time than
+ * the longest pod runs: its work would count, but could not be done in that time.
  * @param copies see `Sampling`
  * Errors: throws StartupError.
  */
 export function withLoad(workload: Workload, load: number, copies = 1): Workload {
-  const [before] = loadsOf(workload, copies);
+  const loads = loadsOf(workload, copies);
+  const [before] = loads;
   if (before === undefined) {
     throw new StartupError(
       "a load needs pods that arrive at different times and end; for other pods, set a demand",
@@ -101,16 +138,27 @@ export function withLoad(workload: Workload, load: number, copies = 1): Workload
   const { pods, nodeChanges } = workload;
   const firstMillis = pods[0].arrivalMillis;
   const spanMillis = pods.at(-1)!.arrivalMillis - firstMillis;
-  const longest = pods.reduce((most, it) => Math.max(most, it.durationMillis ?? 0), 0);
-  const share = factorFor(workload, load, copies) / Math.min(1, longest / spanMillis);
-  const nodes = share < 1 && !nodeChanges?.length ? partOfNodes(workload, share) : workload.nodes;
-  const factor = factorFor({ ...workload, nodes }, load, copies);
+  const longest = pods.reduce((a, b) => (b.durationMillis ?? 0) > (a.durationMillis ?? 0) ? b : a);
+  const longestMillis = longest.durationMillis ?? 0;
+  const factor = factorFor(workload, load, copies);
+  const leastFactor = Math.min(1, longestMillis / spanMillis);
+  if (factor < leastFactor * (1 - ROUNDING)) {
+    const most = Math.max(...loads.map(({ ending, endless }) => ending / leastFactor + endless));
+    throw new StartupError(
+      `at a load of ${load}, all pods would arrive within ${
+        Math.round(factor * spanMillis / 1000)
+      } s, ` +
+        `but ${longest.name} runs for ${
+          longestMillis / 1000
+        } s; these pods reach a load of about ` +
+        `${
+          format(most)
+        }. Use fewer nodes, a scale above 1, or more jobs from balsa trace synthesise`,
+    );
+  }
   const timeOf = (millis: number) => firstMillis + Math.round((millis - firstMillis) * factor);
-  const fewer = nodes.length === workload.nodes.length ? "" : `, and ${nodes.length} of ` +
-    `${workload.nodes.length} nodes are used (a scale above 1 adds pods, and keeps more nodes)`;
   return {
     ...workload,
-    nodes,
     outcomes: undefined,
     pods: pods.map((pod) => ({ ...pod, arrivalMillis: timeOf(pod.arrivalMillis) })),
     ...nodeChanges && {
@@ -119,7 +167,7 @@ export function withLoad(workload: Workload, load: number, copies = 1): Workload
     assumptions: [
       ...workload.assumptions ?? [],
       `the load is ${load} instead of ${format(total(before))} (${before.resource}): times ` +
-      `between arrivals are multiplied by ${format(factor)}${fewer}`,
+      `between arrivals are multiplied by ${format(factor)}`,
       ...burstNotes(pods),
     ],
   };
@@ -147,40 +195,6 @@ function factorFor(workload: Workload, load: number, copies: number): number {
       );
     }),
   );
-}
-
-/** Random nodes with a share of each resource, and those that the largest jobs need. */
-function partOfNodes({ nodes, pods }: Workload, share: number): readonly NodeRow[] {
-  const shuffled = new SeededRandom(1).shuffled(nodes);
-  const kept = new Set<NodeRow>();
-  const keepUntil = (needed: number, amountOf: (node: NodeRow) => number) => {
-    for (const node of kept) if ((needed -= amountOf(node)) <= 0) return;
-    for (const node of shuffled) {
-      if (needed <= 0) return;
-      if (kept.has(node) || amountOf(node) === 0) continue;
-      kept.add(node);
-      needed -= amountOf(node);
-    }
-  };
-  const largestFirst = [...jobSizesOf(pods)].sort(([a], [b]) =>
-    RESOURCES.reduce((order, { requested }) => order || requested(b) - requested(a), 0)
-  );
-  for (const [spec, count] of largestFirst) keepUntil(count, (node) => slotsFor(spec, node));
-  for (const { offered } of RESOURCES) {
-    keepUntil(share * nodes.reduce((sum, node) => sum + offered(node), 0), offered);
-  }
-  return nodes.filter((node) => kept.has(node));
-}
-
-/** For each kind of pod, the pods of the largest job that has one. */
-function jobSizesOf(pods: Workload["pods"]): Map<PodSpecRow, number> {
-  const gangs = new Map<string, number>();
-  for (const { gang } of pods) if (gang !== undefined) gangs.set(gang, (gangs.get(gang) ?? 0) + 1);
-  const sizes = new Map<PodSpecRow, number>();
-  for (const { spec, gang } of pods) {
-    sizes.set(spec, Math.max(sizes.get(spec) ?? 1, gang === undefined ? 1 : gangs.get(gang)!));
-  }
-  return sizes;
 }
 
 /** The number of equal pods that fit on an empty node, by resources, GPU model and node selector. */

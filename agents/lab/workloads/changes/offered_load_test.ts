@@ -1,6 +1,8 @@
 /** Tests of the load of a workload, of changes of it, and of estimates. */
 import assert from "node:assert/strict";
 import fc from "fast-check";
+import { fileOf } from "../../../../tests/support/simulated_files.ts";
+import { loadWorkload } from "../load_workload.ts";
 import { parseFactors, withEstimates } from "./estimates.ts";
 import { emptyClusterWarning, loadsOf, withLoad } from "./offered_load.ts";
 import { changeWorkload } from "./workload_changes.ts";
@@ -53,16 +55,30 @@ Deno.test("the load is the requested work per capacity, and arrivals are moved t
   ]);
 });
 
-Deno.test("if pods are as long as the trace, nodes are left out, but not those that jobs need", () => {
-  const nodes = [...Array(60).fill(2), 8, 8, 8];
-  const pods: Pod[] = [[1, 0, 1000], [8, 500, 10, "g"], [8, 500, 10, "g"], [2, 1000, 10]];
-  const loaded = withLoad(workloadOf(nodes, pods), 0.9);
-  assert.deepEqual(loaded.nodes.map(({ gpus }) => gpus!.count), [8, 8]);
-  assert.match(loaded.assumptions![0], /and 2 of 63 nodes are used/);
-  assert.equal(firstFit(loaded).unschedulable, 0);
+Deno.test("a load is rejected if all pods would arrive while the longest one runs", () => {
+  // The pods request 1,000 of 8,000 GPU seconds, and the longest one runs for half of the time.
+  const workload = workloadOf([4, 4], [[1, 0, 500], [5, 1000, 100]]);
+  assert.deepEqual(arrivalsOf(withLoad(workload, 0.25)), [0, 500]);
+  assert.throws(
+    () => withLoad(workload, 0.5),
+    /within 250 s, but p0 runs for 500 s; these pods reach a load of about 0.25\. Use fewer nodes/,
+  );
 });
 
-Deno.test("any workload with times gets the requested load", () => {
+Deno.test("the load is that of the fullest models of GPUs", async () => {
+  const nodes = ["sn,cpu_milli,memory_mib,gpu,model,count", "a,1,1,8,A100,1", "t,1,1,8,T4,3"];
+  const jobs = ["arrival,duration,gpus,gpu_spec", "0,10,8,A100", "50,10,8,", "100,10,8,T4|A100"];
+  const source = { nodes: fileOf("nodes.csv", nodes), pods: fileOf("jobs.csv", jobs) };
+  const { workload } = await loadWorkload({ kind: "tables", ...source });
+  assert.deepEqual(loadsOf(workload).slice(0, 3).map((it) => [it.resource, it.ending]), [
+    ["GPUs of the nodes with A100", 0.1],
+    ["GPUs", 0.075],
+    ["GPUs of the nodes with A100, T4", 0.05],
+  ]);
+  assert.deepEqual(arrivalsOf(withLoad(workload, 0.5)), [0, 10, 20]);
+});
+
+Deno.test("any workload with times gets the requested load on all its nodes, or an error", () => {
   const pod = fc.tuple(
     fc.integer({ min: 1, max: 8 }),
     fc.nat(1e5),
@@ -72,7 +88,12 @@ Deno.test("any workload with times gets the requested load", () => {
   fc.assert(
     fc.property(fc.array(pod), fc.integer({ min: 1, max: 30 }), load, (pods, nodes, load) => {
       const workload = workloadOf(Array(nodes).fill(8), [[1, 0, 1e4], ...pods, [1, 1e5, 1e4]]);
-      const [{ ending }] = loadsOf(withLoad(workload, load));
+      const longestMillis = Math.max(...workload.pods.map((it) => it.durationMillis!));
+      const spanMillis = 1e8 * loadsOf(workload)[0].ending / load;
+      if (spanMillis < 0.999 * longestMillis) return assert.throws(() => withLoad(workload, load));
+      const loaded = withLoad(workload, load);
+      assert.deepEqual(loaded.nodes, workload.nodes);
+      const [{ ending }] = loadsOf(loaded);
       assert(Math.abs(ending / load - 1) < 1e-3, `${ending} instead of ${load}`);
     }),
   );

@@ -67,7 +67,8 @@ function demandOf(pods: readonly SimulatedPod[]): number {
   return pods.reduce((sum, pod) => sum + gpuMilliOf(pod), 0);
 }
 
-function copyOf({ firstNode: _, ...pod }: SimulatedPod, copy: number): SimulatedPod {
+/** A pod of another copy of its job, which depends on the other pods of that copy. */
+export function copyOf({ firstNode: _, ...pod }: SimulatedPod, copy: number): SimulatedPod {
   const { name, gang, controller, after } = pod;
   const rename = (name: string) => `${name}-copy-${copy}`;
   return {

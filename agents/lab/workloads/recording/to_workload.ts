@@ -1,5 +1,5 @@
 /** A recorded history as a workload: the same nodes and pods at the same times, free to be placed. */
-import type { NodeRow } from "../../../../scheduler/mod.ts";
+import type { NodeRow, PodSpecRow } from "../../../../scheduler/mod.ts";
 import type { NodeChange, RecordedOutcome, SimulatedPod, Workload } from "../../workload.ts";
 import type { RecordedEvent } from "../../sources/recording_format.ts";
 import { type Life, livesOf } from "./lives.ts";
@@ -42,9 +42,12 @@ export function toWorkload(events: readonly RecordedEvent[]): Workload {
   const startMillis = events.find((event) => event.kind === "synced")?.atMillis ?? Infinity;
   const since: Since = (millis) => Math.max(0, millis - startMillis);
   const start = events.find((event) => event.kind === "start");
+  if (start?.workload !== undefined) {
+    return { ...start.workload, ...nodesOf(events, (millis) => millis), pods: writtenPods(events) };
+  }
   const lives = withOpenVolumes(livesOf(events));
   const nodes = nodesOf(events, since);
-  // The files of `balsa trace` start at 0, and describe no cluster.
+  // The files of `balsa trace` before version 3 start at 0, and describe no cluster.
   if (start?.formatVersion === 1 && start.atMillis === 0) {
     return { ...nodes, pods: lives.map((life) => podOf(life, since)) };
   }
@@ -67,6 +70,19 @@ export function toWorkload(events: readonly RecordedEvent[]): Workload {
     })),
     assumptions: [...omissions.map((what) => `the recording lacks ${what}`), ...treatments],
   };
+}
+
+/** @param events of a file of `balsa trace` */
+function writtenPods(events: readonly RecordedEvent[]): SimulatedPod[] {
+  const specs: PodSpecRow[] = [];
+  const pods: SimulatedPod[] = [];
+  for (const event of events) {
+    if (event.kind === "spec") specs[event.id] = event.spec;
+    if (event.kind !== "pod") continue;
+    const { name, spec, atMillis, job } = event;
+    pods.push({ name, spec: specs[spec], arrivalMillis: atMillis, ...job! });
+  }
+  return pods;
 }
 
 function nodesOf(

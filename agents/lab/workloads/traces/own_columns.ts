@@ -88,6 +88,7 @@ const LOOKALIKES: readonly (readonly [columns: readonly string[], unit: string, 
   [["priority"], "", /^prio/],
   [["after"], "", /^(depend|deps$|parents?$)/],
   [["gang"], "", /^gang_/],
+  [["tenant"], "", /^(tenant|user|account|owner|team|org|organi[sz]ation)s?_?(id|name)?$/],
   [["spot"], "", /^(is_)?(preempt[ia]ble|spot)$/],
 ];
 

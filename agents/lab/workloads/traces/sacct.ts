@@ -118,9 +118,18 @@ function firstOf(row: Row, ...columns: string[]): string {
   return columns.map((column) => row.text(column)).find(Boolean) ?? "";
 }
 
+/** The tasks of an array would count as one job if their IDs were cut. Errors: throws Unreadable. */
+function nameOf(row: Row): string {
+  const names = [row.text("jobid"), row.text("jobidraw")].filter((name) => name !== "");
+  if (names.length === 0) return row.name("jobidraw");
+  const whole = names.find((name) => !name.endsWith("+"));
+  if (whole !== undefined) return whole;
+  throw new Unreadable(`the JobID ${names[0]} is cut off; ${JOBS.advice}`);
+}
+
 /** @returns null if it is outside of the period. Errors: throws Unreadable. */
 function jobOf(row: Row, { builder }: TraceInput): SlurmJob | null {
-  const name = firstOf(row, "jobid") || row.name("jobidraw");
+  const name = nameOf(row);
   const submitMillis = requiredTime(row, "submit");
   const eligibleMillis = Math.max(submitMillis, optionalTime(row, "eligible") ?? 0);
   if (!builder.isInPeriod(eligibleMillis)) return null;

@@ -25,7 +25,7 @@ const SPOT_PRIORITY = -1;
 /** Traces don't limit the pods of a node. This is the most that the scheduler counts. */
 const PODS_PER_NODE = 2 ** 30 - 1;
 /** The maximum that fits into a process, including a copy in each thread of an experiment. */
-const MAX_PODS = 10_000_000;
+export const MAX_PODS = 10_000_000;
 const RANDOM_STEPS = 2 ** 30;
 const HOSTNAME = "kubernetes.io/hostname";
 /** Attributes that all pods of a gang share, with their columns. */
