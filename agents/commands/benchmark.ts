@@ -49,6 +49,7 @@ const sections = {
   "Workloads": {
     "workload": [list(text), "", "workloads, or cases with all their sizes; with --trace, also a part of it, as in balsa simulate (default: SchedulingBasic/5000Nodes_3000Pods)", "workloads"],
     "config": [file, "", "take the workloads from this performance-config.yaml of scheduler_perf"],
+    "labels": [list(name), "", "run only the workloads of --config that have all these labels, and none with a minus, e.g. short,-performance"],
     "set": [list(parameter), "", "change parameters of the workloads, e.g. initNodes=200", "parameters"],
     "rate": [optional(positive), "", "create this many measured pods or Jobs per second (default: as many as possible)"],
   },
@@ -75,7 +76,7 @@ const sections = {
     "cluster-pids": [list(integer(1)), "", "processes of that API server and its store, to measure their CPU time"],
   },
   "Gate for CI": {
-    "check": [boolean, "false", "exit with 1 if a scheduler violates a constraint, leaves a pod unbound, evicts a pod needlessly, or misses a threshold of --config"],
+    "check": [boolean, "false", "exit with 1 if a scheduler violates a constraint, leaves a pod unbound, evicts a pod needlessly, or misses a threshold of --config, or if a case of --config is left out"],
     "threshold": [list(threshold), "", "as --check, and the means must be within these limits, e.g. 'pods_per_second>=500,latency_p99_ms<=80'", "thresholds"],
     "baseline": [file, "", "as --check, and fail on a regression against this earlier --out or results.json, or against one of the schedulers, by its name"],
     "metric": [list(name), "", "metrics to compare with --baseline (default: pods_per_second; in virtual time, waiting_mean_seconds)", "metrics"],
@@ -117,6 +118,7 @@ function check(flags: Flags): string[] {
     "--load, --estimates, --quotas and --whole-gpus need a trace",
     flags.baseline === null && (flags.metrics.length > 0 || flags.tolerance !== null) &&
     "--metric and --tolerance need --baseline",
+    config === null && flags.labels.length > 0 && "--labels needs --config",
     flags.schedulers.length === 0 && "--scheduler names no profile",
     flags.timeoutMillis < 1000 && "--timeout must be at least 1s",
     kubeconfig === null && flags.context !== null && "--context needs --kubeconfig",
@@ -133,6 +135,7 @@ export const command = defineCommand({
     "Examples:\n" +
     "  balsa benchmark --scheduler balsa,kube-scheduler\n" +
     "  balsa benchmark --scheduler kube-scheduler,kube-scheduler=./mine --workload JobBurst",
+  rejectsRepeats: true,
   sections,
   check,
   async run(flags) {

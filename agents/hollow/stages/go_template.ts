@@ -1,6 +1,6 @@
 /**
- * The part of Go's text/template that KWOK's own stages are written in: fields, variables,
- * pipelines, if, range and with. Anything else is rejected by name when the template is parsed.
+ * The part of Go's text/template that KWOK's stages and scheduler_perf's objects use: fields,
+ * variables, pipelines, if, range and with. Anything else is rejected by name when the template is parsed.
  * Source: text/template's documentation.
  */
 
@@ -66,6 +66,54 @@ export function isTrue(value: unknown): boolean {
   return Boolean(value);
 }
 
+/** The functions that every template of Go has, as far as they are supported. */
+export const BUILT_IN_FUNCTIONS: Functions = {
+  or: (...args) => args.find((value, at) => isTrue(value) || at === args.length - 1),
+  and: (...args) => args.find((value, at) => !isTrue(value) || at === args.length - 1),
+  not: (value) => !isTrue(value),
+  eq: (first, ...others) => others.includes(first),
+  ne: (first, second) => first !== second,
+  lt: (first, second) => orderOf(first, second) < 0,
+  le: (first, second) => orderOf(first, second) <= 0,
+  gt: (first, second) => orderOf(first, second) > 0,
+  ge: (first, second) => orderOf(first, second) >= 0,
+  len: (value) => typeof value === "string" ? value.length : Object.keys(value ?? {}).length,
+  index: (value, ...keys) =>
+    keys.reduce<unknown>(
+      (found, key) => (found as Record<string, unknown> | null)?.[String(key)] ?? null,
+      value,
+    ),
+  printf: (format, ...values) =>
+    String(format).replace(/%[sdvq]/g, (verb) => {
+      const value = values.shift() ?? "";
+      return verb === "%q" ? JSON.stringify(String(value)) : String(value);
+    }),
+};
+
+/** Errors: throws SyntaxError unless both are numbers, or both are strings. */
+function orderOf(first: unknown, second: unknown): number {
+  if (typeof first === "number" && typeof second === "number") return first - second;
+  if (typeof first === "string" && typeof second === "string") {
+    return first < second ? -1 : Number(first > second);
+  }
+  throw new SyntaxError(
+    `${JSON.stringify(first)} can't be compared with ${JSON.stringify(second)}`,
+  );
+}
+
+/** A Stage can take the number from an object, and its template runs in the cluster's thread. */
+const MAX_RANGE = 10_000;
+
+/** @returns the keys and values that `range` visits. Errors: throws SyntaxError. */
+function entriesOf(value: unknown): (readonly [unknown, unknown])[] {
+  if (Array.isArray(value)) return [...value.entries()];
+  if (typeof value !== "number") {
+    return Object.entries(value ?? {}).sort(([a], [b]) => a < b ? -1 : 1);
+  }
+  if (value > MAX_RANGE) throw new SyntaxError(`range over ${value}: the limit is ${MAX_RANGE}`);
+  return Array.from({ length: value }, (_, at) => [at, at]);
+}
+
 class Parser {
   readonly #pieces: readonly Piece[];
   readonly #known: ReadonlySet<string>;
@@ -128,9 +176,7 @@ class Parser {
     const { nodes, otherwise } = this.#branches();
     return (scope, out) => {
       const value = list(scope);
-      const entries = Array.isArray(value)
-        ? value.map((one, at) => [at, one] as const)
-        : Object.entries(value ?? {}).sort(([a], [b]) => a < b ? -1 : 1);
+      const entries = entriesOf(value);
       if (entries.length === 0) return run(otherwise, scope, out);
       for (const [at, dot] of entries) {
         const variables = new Map(scope.variables);
@@ -161,7 +207,7 @@ class Parser {
   }
 }
 
-const WORD = /"(?:[^"\\]|\\.)*"|`[^`]*`|[()|]|[^\s()|"`]+/g;
+const WORD = /"(?:[^"\\]|\\.)*"|`[^`]*`|\)(?:\.\w+)*|[(|]|[^\s()|"`]+/g;
 
 function wordsOf(text: string): readonly string[] {
   return text.match(WORD) ?? [];
@@ -202,7 +248,7 @@ class Words {
     if (!this.#known.has(name)) throw new SyntaxError(`function ${name} is not supported`);
     this.#at++;
     const args: Expression[] = [];
-    while (this.next !== undefined && this.next !== "|" && this.next !== ")") {
+    while (this.next !== undefined && this.next !== "|" && !this.next.startsWith(")")) {
       args.push(this.#operand());
     }
     if (piped !== null) args.push(piped);
@@ -213,9 +259,8 @@ class Words {
     const word = this.#words[this.#at++];
     if (word === "(") {
       const value = this.pipeline();
-      if (this.next !== ")") throw new SyntaxError("a ) is missing");
-      this.#at++;
-      return this.next?.startsWith(".") ? fieldsOf(value, this.#words[this.#at++]) : value;
+      if (!this.next?.startsWith(")")) throw new SyntaxError("a ) is missing");
+      return fieldsOf(value, this.#words[this.#at++].slice(1));
     }
     if (word.startsWith('"')) return constant(JSON.parse(word));
     if (word.startsWith("`")) return constant(word.slice(1, -1));

@@ -138,8 +138,10 @@ function differencesOf(saved: SavedResults, setup: Setup): string[] {
     saved.method === 1 &&
     "an earlier version measured it: requests and CPU times ended at the last binding, and " +
       "traces had no estimates, tenants or restarts",
-    saved.method < METHOD && setup.time === "real" && setup.cluster === "own" &&
+    saved.method < 3 && setup.time === "real" && setup.cluster === "own" &&
     "an earlier version measured it, which did not warm up its control plane",
+    saved.method < METHOD && setup.time === "real" &&
+    "an earlier version measured it, whose pods lacked the label signature",
     saved.qps !== setup.qps && `it had --qps ${saved.qps}`,
     saved.cluster !== setup.cluster && "it ran on another API server",
     setup.time === "real" && !equalJson(saved.machine, setup.machine) &&

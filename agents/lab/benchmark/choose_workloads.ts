@@ -17,11 +17,12 @@ import { changeWorkload } from "../workloads/changes/workload_changes.ts";
 import { named } from "../sources/files.ts";
 import type { RunPlan } from "./run_plan.ts";
 import { ALL_CASES } from "./workloads/cases/mod.ts";
-import { countProblemOf } from "./workloads/check_counts.ts";
+import { countProblemOf, templateProblemOf } from "./workloads/check_counts.ts";
 import { readPerformanceConfig } from "../workloads/scheduler_perf/performance_config.ts";
 import { assumptionsOf } from "./workloads/trace_objects.ts";
 import {
   isMeasured,
+  matchesLabels,
   type Selected,
   selectWorkloads,
   type TestCase,
@@ -31,6 +32,8 @@ export interface WorkloadFlags extends Pick<RunPlan, "time"> {
   readonly workloads: readonly string[];
   /** A performance-config.yaml; null = the built-in cases. */
   readonly config: string | null;
+  /** See `matchesLabels`. */
+  readonly labels: readonly string[];
   readonly parameters: readonly (readonly [name: string, value: number])[];
   readonly rate: number | null;
   /** null = no trace. */
@@ -51,6 +54,12 @@ export interface ChosenWorkload {
   readonly inputs: readonly FileFacts[];
 }
 
+export interface Choice {
+  readonly workloads: readonly ChosenWorkload[];
+  /** Why a case can't run that the flags might have selected; each begins with its name. */
+  readonly leftOut: readonly string[];
+}
+
 const DEFAULT_WORKLOAD = "SchedulingBasic/5000Nodes_3000Pods";
 /** All runs have the same estimates: those of a simulation with this seed. */
 const ESTIMATE_SEED = 1;
@@ -58,9 +67,9 @@ const MAX_REAL_HOURS = 6;
 const MILLIS_PER_HOUR = 3_600_000;
 
 /** Errors: rejects with StartupError, TextFileError. */
-export async function chooseWorkloads(flags: WorkloadFlags): Promise<ChosenWorkload[]> {
-  const { config, parameters, rate } = flags;
-  const cases = await casesOf(config);
+export async function chooseWorkloads(flags: WorkloadFlags): Promise<Choice> {
+  const { config, labels, parameters, rate } = flags;
+  const { cases, leftOut } = await casesOf(config);
   const { source, workloads } = withPartOfTrace(flags, cases);
   const otherwise = config !== null
     ? cases.map(({ name }) => name)
@@ -68,7 +77,16 @@ export async function chooseWorkloads(flags: WorkloadFlags): Promise<ChosenWorkl
     ? []
     : [DEFAULT_WORKLOAD];
   const found = (workloads.length > 0 ? workloads : otherwise).flatMap((it) => select(cases, it));
-  const unique = [...new Map(found.map((it) => [it.name, it])).values()];
+  const unique = [...new Map(found.map((it) => [it.name, it])).values()]
+    .filter(({ workload }) => matchesLabels(workload, labels));
+  if (labels.length > 0 && unique.length === 0) {
+    const known = new Set(found.flatMap(({ workload }) => workload.labels ?? []));
+    throw new StartupError(
+      `--labels ${labels.join(",")} selects no workload; the labels are ${
+        [...known].join(", ") || "none"
+      }`,
+    );
+  }
   const known = new Set(unique.flatMap(({ workload }) => Object.keys(workload.params)));
   const unknown = parameters.find(([name]) => !known.has(name));
   if (unknown !== undefined) {
@@ -84,13 +102,14 @@ export async function chooseWorkloads(flags: WorkloadFlags): Promise<ChosenWorkl
       name: [name, ...changes.map((pair) => pair.join("="))].join(" "),
       ...rate !== null && { perSecond: rate },
     };
-    const problem = countProblemOf(selected);
+    const problem = countProblemOf(selected) ?? templateProblemOf(selected);
     if (problem !== null) throw new StartupError(`workload ${selected.name}: ${problem}`);
     const assumptions = [...testCase.notes ?? [], ...workload.notes ?? []];
     for (const note of assumptions) console.error(`note: ${name}: ${note}`);
     return { selected, threshold: workload.threshold, assumptions, inputs };
   });
-  return source === null ? chosen : [...chosen, await loadTrace(source, flags)];
+  if (source !== null) chosen.push(await loadTrace(source, flags));
+  return { workloads: chosen, leftOut: workloads.length > 0 ? [] : leftOut };
 }
 
 /** As in `balsa simulate`, `--workload` selects a part of a trace, unless it names a case. */
@@ -106,15 +125,18 @@ function withPartOfTrace(
 }
 
 /** The cases that can be measured; the others are reported. */
-export async function casesOf(config: string | null): Promise<readonly TestCase[]> {
-  if (config === null) return ALL_CASES;
+export async function casesOf(
+  config: string | null,
+): Promise<Pick<Choice, "leftOut"> & { readonly cases: readonly TestCase[] }> {
+  if (config === null) return { cases: ALL_CASES, leftOut: [] };
   const { problems, testCases } = await named("--config", () => readPerformanceConfig(config));
   const unmeasured = testCases.filter((it) => !isMeasured(it))
     .map(({ name }) => `${name}: no operation has collectMetrics`);
-  for (const problem of [...problems, ...unmeasured]) console.error(`left out: ${problem}`);
+  const leftOut = [...problems, ...unmeasured];
+  for (const problem of leftOut) console.error(`left out: ${problem}`);
   const cases = testCases.filter(isMeasured);
   if (cases.length === 0) throw new StartupError(`--config ${config} has no case that can run`);
-  return cases;
+  return { cases, leftOut };
 }
 
 function select(cases: readonly TestCase[], pattern: string): Selected[] {

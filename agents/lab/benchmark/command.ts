@@ -49,7 +49,7 @@ export interface BenchmarkOptions extends GateFlags, SchedulerFlags, WorkloadFla
 export async function benchmark(options: BenchmarkOptions): Promise<0 | 1> {
   const { kubeconfig, context = null, clusterPids: pids, out, time, timeoutMillis } = options;
   const schedulers = await chooseSchedulers(options);
-  const workloads = await chooseWorkloads(options);
+  const { workloads, leftOut } = await chooseWorkloads(options);
   if (kubeconfig !== null && workloads.length > 1) {
     throw new StartupError(
       "--kubeconfig allows one run, because its objects stay: name one workload",
@@ -81,7 +81,8 @@ export async function benchmark(options: BenchmarkOptions): Promise<0 | 1> {
   const { runs, isStopped } = await runAll(plans, options);
   const command = ["balsa", ...options.args.map(shellWord)].join(" ");
   const results = { command, program: await describeProgram(), method: METHOD, ...setup, runs };
-  const findings = gate === null ? undefined : evaluateGate(results, gate);
+  const unrun = leftOut.map((it): Finding => ({ outcome: "failed", text: `left out: ${it}` }));
+  const findings = gate === null ? undefined : [...evaluateGate(results, gate), ...unrun];
   await publish(results, findings, options);
   const hasFailed = runs.some(({ outcome }) => outcome.kind === "failed") ||
     findings?.some(({ outcome }) => outcome === "failed");
@@ -200,13 +201,14 @@ export async function printChoices(config: string | null): Promise<0> {
     console.log(`  ${name}: ${description} (tested: ${tested})`);
   }
   console.log("\nWorkloads, with the parameters for --set:");
-  const lines = (await casesOf(config)).flatMap(({ name, workloads }) =>
+  const lines = (await casesOf(config)).cases.flatMap(({ name, workloads }) =>
     workloads.map((it) => [
       `  ${name}/${it.name}`,
       Object.entries(it.params).map((pair) => pair.join("=")).join(","),
+      it.labels?.join(",") ?? "",
     ])
   );
-  for (const line of formatColumns(lines)) console.log(line);
+  for (const line of formatColumns(lines)) console.log(line.trimEnd());
   return 0;
 }
 

@@ -96,7 +96,22 @@ export async function runOnce(
   return { nodes: executor.nodeCount, readyMillis, ...measured, notes };
 }
 
-function unappliedOf({ scheduler: { profile }, workload: { testCase } }: RunPlan): string[] {
-  if (!testCase.schedulerConfig || profile.programs.some((it) => it.configFlag)) return [];
-  return ["schedulerConfigPath is not applied, because no program of the profile has a configFlag"];
+function unappliedOf(
+  { scheduler: { profile }, workload: { testCase, workload } }: RunPlan,
+): string[] {
+  const notes: string[] = [];
+  if (testCase.schedulerConfig && !profile.programs.some((it) => it.configFlag)) {
+    notes.push(
+      "schedulerConfigPath is not applied, because no program of the profile has a configFlag",
+    );
+  }
+  // A gate that is on can only be needed, and the run then shows whether the scheduler has it.
+  const disabled = Object.entries(workload.featureGates ?? {}).filter(([, isOn]) => !isOn);
+  if (disabled.length > 0 && !profile.programs.some((it) => it.featureGatesFlag)) {
+    notes.push(
+      `${disabled.map(([name]) => name).join(", ")} can't be switched off, because no program of ` +
+        "the profile has a featureGatesFlag",
+    );
+  }
+  return notes;
 }

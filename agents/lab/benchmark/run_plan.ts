@@ -1,7 +1,7 @@
 /** The input of one run: one scheduler on one workload, in a cluster of its own. Plain data. */
 import type { KubeObject } from "../../api/meta.ts";
 import type { Profile } from "./profiles/profile.ts";
-import { resolveCount, type Selected } from "../workloads/scheduler_perf/workload.ts";
+import { podCountOf, resolveCount, type Selected } from "../workloads/scheduler_perf/workload.ts";
 
 /** A scheduler, with the programs and files of this machine that its profile names. */
 export interface SchedulerSetup {
@@ -55,10 +55,10 @@ function podsIn({ testCase, workload: { params } }: Selected): number {
   let pods = 0;
   for (const operation of testCase.operations) {
     if (operation.opcode === "replay") pods += operation.trace.pods.length;
-    if (operation.opcode === "createPods") pods += resolveCount(operation.count, params);
+    if (operation.opcode === "createPods") pods += podCountOf(operation, params);
     if (operation.opcode === "createPodSets") {
       const sets = resolveCount(operation.count, params);
-      pods += sets * resolveCount(operation.createPods.count, params);
+      pods += sets * podCountOf(operation.createPods, params);
     }
     if (operation.opcode === "createJobs") {
       pods += resolveCount(operation.count, params) * resolveCount(operation.podsPerJob, params);

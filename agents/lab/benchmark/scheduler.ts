@@ -124,7 +124,7 @@ export class SchedulerUnderTest implements AsyncDisposable {
       }
     }
     const { args: own, env } = expand(given, variables);
-    const args = [...own, ...await this.#configure(given, variables)];
+    const args = [...own, ...await this.#configure(given, variables), ...this.#gatesFor(given)];
     const command = scheduler.commands[name];
     const logPath = this.#logOf(name);
     if (this.#isStopped) return;
@@ -154,6 +154,12 @@ export class SchedulerUnderTest implements AsyncDisposable {
     });
     await Deno.writeTextFile(path, JSON.stringify(config), { mode: 0o600 });
     return [`${configFlag}=${path}`];
+  }
+
+  #gatesFor({ featureGatesFlag }: ProgramProfile): string[] {
+    const gates = Object.entries(this.#deps.plan.workload.workload.featureGates ?? {});
+    if (featureGatesFlag === undefined || gates.length === 0) return [];
+    return [`${featureGatesFlag}=${gates.map((pair) => pair.join("=")).join(",")}`];
   }
 
   #logOf(program: string): string {

@@ -15,6 +15,7 @@ import { usesDevices } from "../workloads/devices.ts";
 import type { Phase } from "../workloads/executor.ts";
 import { hasLabels, Stalled } from "../workloads/progress.ts";
 import { lengthMillisOf } from "../workloads/replay.ts";
+import type { Operation } from "../../workloads/scheduler_perf/workload.ts";
 import type { History, HistoryEvent } from "./history.ts";
 import { audit } from "./plan_audit.ts";
 import { ceilingOf } from "./plan_ceiling.ts";
@@ -37,6 +38,8 @@ interface Span {
   readonly toMicros: number;
   /** The start of the measured phase, if there were no other operations between its spans. */
   readonly originMicros: number;
+  /** The pods that a wait still needed when it timed out. */
+  readonly missingPods: number;
 }
 
 /** Concurrent bindings reach the server in any order, but not this much later than their decision. */
@@ -88,6 +91,7 @@ export class Meters {
     const startMillis = performance.now();
     if (requests !== null) requests.isRunning = true;
     let fromMicros = 0;
+    let missingPods = 0;
     const begin = () => {
       // Not earlier: `drive` moves a virtual clock to the next whole second.
       fromMicros = pace.nowMicros();
@@ -100,10 +104,11 @@ export class Meters {
       const isVirtual = this.#deps.plan.time === "virtual";
       const wait = isVirtual ? " of virtual time" : "; CPU times and requests include that wait";
       this.#notes.push(error.message + wait);
+      missingPods = error.missingPods;
     }
     const last = this.#spans.at(-1);
     const originMicros = fromMicros - (last === undefined ? 0 : last.toMicros - last.originMicros);
-    this.#spans.push({ phase, fromMicros, toMicros: pace.nowMicros(), originMicros });
+    this.#spans.push({ phase, fromMicros, toMicros: pace.nowMicros(), originMicros, missingPods });
     const endMillis = await this.#await(rest, "after");
     if (requests !== null) requests.isRunning = false;
     this.#wallMicros += Math.round(1000 * (endMillis - startMillis));
@@ -120,8 +125,10 @@ export class Meters {
     const replayed = this.#spans[0].phase.replayed?.();
     const pods = replayed?.pods ?? bound;
     const { items } = await client.list(namespaces);
-    const expected = this.#spans.reduce((sum, { phase }) => sum + phase.pods, 0);
-    if (pods.length > expected) {
+    const expected = this.#spans.reduce((sum, { phase }) => sum + (phase.pods ?? 0), 0);
+    // Otherwise earlier pods, or those of work in the background, can be bound in the phase too.
+    const isExact = plan.workload.testCase.operations.every(createsKnownPods);
+    if (isExact && pods.length > expected) {
       throw new StartupError(
         `${pods.length} pods were bound, but the workload has ${expected}; if the scheduler ` +
           "creates pods of its own, set gang.placeholderAnnotation in its profile",
@@ -152,7 +159,9 @@ export class Meters {
     return {
       wallMicros,
       pods,
-      unboundPods: expected - pods.length - (replayed?.cancelledPods ?? 0),
+      unboundPods: isExact
+        ? expected - pods.length - (replayed?.cancelledPods ?? 0)
+        : this.#spans.reduce((sum, { missingPods }) => sum + missingPods, 0),
       cancelledPods: replayed?.cancelledPods,
       ceiling: replayed ? undefined : ceilingOf(objects, events, plan.workload.perSecond),
       ...plan.time === "virtual" && { jobs: replayed?.jobs },
@@ -202,13 +211,15 @@ export class Meters {
       const { atMicros, createdMicros, pod: { metadata, spec } } = event;
       const { namespace = "", name = "" } = metadata;
       const span = this.#spans.find(({ phase, fromMicros, toMicros }) =>
-        createdMicros >= fromMicros && atMicros <= toMicros &&
+        atMicros >= fromMicros && atMicros <= toMicros &&
         phase.namespaces.includes(namespace) && hasLabels(event.pod, phase.labels)
       );
       if (span === undefined) return [];
       lastMicros = atMicros;
       const origin = span.originMicros;
-      const times = { createdMicros: createdMicros - origin, boundMicros: atMicros - origin };
+      // The time that an earlier pod has waited before the phase is not measured.
+      const sinceMicros = Math.max(createdMicros, span.fromMicros);
+      const times = { createdMicros: sinceMicros - origin, boundMicros: atMicros - origin };
       const { name: key = "", size = 0 } = gangOf(event.pod) ?? {};
       const bound = (gangs.get(key)?.bound ?? 0) + 1;
       if (key !== "") gangs.set(key, { size, bound, lastMicros: times.boundMicros });
@@ -221,6 +232,22 @@ export class Meters {
       return { ...pod, waitedMicros: gang.lastMicros - pod.createdMicros };
     });
     return { pods, objects: found.map(({ object }) => object), lastMicros };
+  }
+}
+
+/** False if the bindings of a measured phase can be others than those of its own pods. */
+function createsKnownPods(operation: Operation): boolean {
+  switch (operation.opcode) {
+    case "createPods":
+      return !operation.skipWaitToCompletion;
+    case "createPodSets":
+      return createsKnownPods(operation.createPods);
+    case "startCollectingMetrics":
+    case "churn":
+    case "createAny":
+      return false;
+    default:
+      return true;
   }
 }
 

@@ -214,8 +214,8 @@ class Replay {
     table.removePod(placed.pod.uid);
     this.#gpus.used -= gpusOf(placed.pod.template.spec.requests);
     if (this.#meter !== undefined && !this.#input.isPlaceholder(pod)) {
-      if (isDeleted) this.#preemptions++;
-      else this.#hasEndedPods = true;
+      if (!isDeleted) this.#hasEndedPods = true;
+      else if (this.#input.isVictim(pod)) this.#preemptions++;
     }
     if (!this.#input.isPlaceholder(pod)) {
       this.#gangs.record(placed.nodeName, { row: placed.pod, isAdded: false });

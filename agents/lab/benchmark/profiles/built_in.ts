@@ -76,6 +76,7 @@ const KUBE_SCHEDULER: ProfileDraft = {
     name: "kube-scheduler",
     versionArgs: ["--version"],
     configFlag: "--config",
+    featureGatesFlag: "--feature-gates",
     args: [
       ...["--kubeconfig=${kubeconfig}", "--leader-elect=false", "--secure-port=0"],
       ...["--kube-api-qps=${qps}", "--kube-api-burst=${burst}"],

@@ -25,6 +25,8 @@ const program = z.strictObject({
   versionArgs: z.array(word).optional(),
   /** The flag for a workload's KubeSchedulerConfiguration file; absent = it reads none. */
   configFlag: z.string().optional(),
+  /** The flag for a workload's feature gates, as in `FLAG=A=true,B=false`; absent = it has none. */
+  featureGatesFlag: z.string().optional(),
   /** `NAMESPACE/NAME` of a Deployment of the manifests: the program runs as its container. */
   deployment: z.string().regex(/^[^/]+\/[^/]+$/, "must be NAMESPACE/NAME").optional(),
 });

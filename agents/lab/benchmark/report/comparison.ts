@@ -1,15 +1,17 @@
 /** PURE. Compares schedulers with the first one; the runs of one round are a pair. */
-import { differ } from "../../simulation/analysis/compare.ts";
+import { differ, digitsOf } from "../../simulation/analysis/compare.ts";
 import { formatEstimate, MARKS } from "../../report/format_table.ts";
 import type { Table } from "../../report/tables.ts";
 import { ALPHA, holm, studentTail } from "../../simulation/analysis/significance.ts";
-import { type Estimate, estimate, meanOf } from "../../statistics.ts";
+import { type Estimate, estimate, meanOf, ratioEstimate } from "../../statistics.ts";
 import { improvesWithWaste, type Metric } from "./metrics.ts";
 import { faultOf, type Series, titleOf } from "./results.ts";
 
 export interface Cell {
   /** null = unknown. */
   readonly estimate: Estimate | null;
+  /** True if the estimate is a geometric mean, with an interval that is a ratio around it. */
+  readonly isRatio: boolean;
   /** Absent = not tested. */
   verdict?: keyof typeof MARKS;
   /** Runs with which a large difference would be significant; absent = it is, or it is small. */
@@ -42,7 +44,7 @@ export function compareSeries(
     const values = all.map(({ runs }) => runs.map(metric.of))
       .map((it) => it.includes(null) ? [] : it as number[]);
     const cells = values.map((own, at) => {
-      const cell: Cell = { estimate: own.length === 0 ? null : estimate(own) };
+      const cell = cellOf(metric, own);
       const pairs = Math.min(own.length, values[0].length);
       if (at === 0 || pairs < 2 || metric.better === null) return cell;
       if (!isValid[0] || !isValid[at] || improvesWithWaste(metric.name)) return cell;
@@ -67,6 +69,19 @@ export function compareSeries(
     });
   }
   return compared.filter(({ cells }) => cells.some((it) => it.estimate !== null));
+}
+
+function cellOf({ isRateOrTime }: Metric, values: readonly number[]): Cell {
+  if (values.length === 0) return { estimate: null, isRatio: false };
+  const isRatio = isRateOrTime && Math.min(...values) > 0 && new Set(values).size > 1;
+  return { estimate: isRatio ? ratioEstimate(values) : estimate(values), isRatio };
+}
+
+/** `4430 [3900, 5032]` for a ratio; otherwise `95.39 ±0.06`. */
+function formatCell({ estimate, isRatio }: Cell): string {
+  if (estimate === null || !isRatio) return formatEstimate(estimate);
+  const format = (value: number) => value.toFixed(digitsOf(estimate.mean));
+  return `${format(estimate.mean)} [${format(estimate.low)}, ${format(estimate.high)}]`;
 }
 
 /** @returns the pairs with which an effect of this size is significant in a family of tests */
@@ -105,13 +120,14 @@ export function comparisonTable(
     caption: `Workload ${workload}. ` +
       (repeats < 2
         ? "One run, so there are no confidence intervals and no tests."
-        : `Means of ${repeats} runs with 95 % confidence intervals.${tests}`) +
+        : `Means of ${repeats} runs with 95 % confidence intervals; those of rates and times ` +
+          `are geometric.${tests}`) +
       describeOpen(all, compared),
     head: ["", ...all.map(titleOf)],
     rows: compared.map(({ metric, cells }) => [
       metric.title,
-      ...cells.map(({ estimate, verdict }) =>
-        formatEstimate(estimate) + (verdict === undefined ? "" : ` ${MARKS[verdict]}`)
+      ...cells.map((cell) =>
+        formatCell(cell) + (cell.verdict === undefined ? "" : ` ${MARKS[cell.verdict]}`)
       ),
     ]),
   };
@@ -122,7 +138,7 @@ export function requestTable(workload: string, all: readonly Series[]): Table | 
   const counts = all.flatMap(({ runs }) => runs).flatMap(({ requests }) => requests?.kinds ?? []);
   const kinds = new Set(counts.toSorted((a, b) => b.count - a.count).map(({ kind }) => kind));
   if (kinds.size === 0) return null;
-  const cellOf = (kind: string, { runs }: Series) => {
+  const countOf = (kind: string, { runs }: Series) => {
     if (runs.length === 0) return "-";
     const found = runs.map(({ requests }) => requests?.kinds.find((it) => it.kind === kind));
     const mean = (field: "count" | "conflicts") =>
@@ -132,6 +148,6 @@ export function requestTable(workload: string, all: readonly Series[]): Table | 
   return {
     caption: `Requests per run of ${workload}, with their conflicts in parentheses.`,
     head: ["request", ...all.map(({ label }) => label)],
-    rows: [...kinds].map((kind) => [kind, ...all.map((series) => cellOf(kind, series))]),
+    rows: [...kinds].map((kind) => [kind, ...all.map((series) => countOf(kind, series))]),
   };
 }

@@ -2,7 +2,7 @@
 import { closest } from "../../../../store/base/flags/flag_table.ts";
 import { ALPHA, logarithmOf, studentTail } from "../../simulation/analysis/significance.ts";
 import { deviationOf, meanOf } from "../../statistics.ts";
-import { improvesWithWaste, type Metric, metricsOf } from "./metrics.ts";
+import { improvesWithWaste, type Metric, metricsOf, sustainedThroughputOf } from "./metrics.ts";
 import { faultOf, type Results, type Series, seriesOf } from "./results.ts";
 
 export interface Threshold {
@@ -63,17 +63,22 @@ export function evaluateGate(results: Results, gate: Gate): Finding[] {
       if (fault && !fault.isOfWorkload) return [named({ outcome: "failed", text: fault.reason })];
       const runs = sampleOf(results, workload, series.label);
       const baseline = gate.baselineOf(workload, series.label, results);
-      const own = threshold
-        ? [{ metric: "pods_per_second", isMinimum: true, value: threshold }]
-        : [];
       return [
         { outcome: "passed", text: "all pods were bound, without violations" } as const,
         ...checkVictims(series, gate),
-        ...[...own, ...gate.thresholds].map((it) => checkThreshold(runs, it)),
+        ...threshold ? [checkThroughput(series, threshold)] : [],
+        ...gate.thresholds.map((it) => checkThreshold(runs, it)),
         ...baseline === null ? [] : compared.map((it) => checkChange(it, runs, baseline, gate)),
       ].map(named);
     })
   );
+}
+
+/** @param value the threshold of the workload's file */
+function checkThroughput({ runs }: Series, value: number): Finding {
+  const metric = "the throughput after the first binding";
+  const sample = runs.map((run) => ({ [metric]: sustainedThroughputOf(run) }));
+  return checkThreshold(sample, { metric, isMinimum: true, value });
 }
 
 /** A threshold replaces this check. */

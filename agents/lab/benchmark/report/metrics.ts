@@ -13,6 +13,7 @@ export interface Metric {
   /** null = it describes the run, not the scheduler, and is not tested. */
   readonly better: "higher" | "lower" | null;
   readonly definition: string;
+  readonly isRateOrTime: boolean;
   /** @returns null if it is unknown */
   readonly of: (run: Measurements) => number | null;
 }
@@ -56,6 +57,14 @@ function ratio(amount: number | null | undefined, whole: number | null | undefin
 
 export function throughputOf({ pods }: Measurements): number {
   return ratio(pods.length, pods.at(-1)?.boundMicros, 1e6) ?? 0;
+}
+
+/** As upstream's thresholds mean it: without the time until the first binding. */
+export function sustainedThroughputOf(run: Measurements): number {
+  const { pods } = run;
+  const later = pods.filter(({ boundMicros }) => boundMicros > pods[0].boundMicros);
+  if (later.length === 0) return throughputOf(run);
+  return 1e6 * later.length / (later.at(-1)!.boundMicros - pods[0].boundMicros);
 }
 
 function hasPods({ pods, unboundPods }: Measurements): boolean {
@@ -117,7 +126,7 @@ const ROWS: readonly Row[] = [
   ["memory_allocated_percent", "memory allocated, %", "higher", "The same for memory.", (run) => run.placement.memoryPercent],
   ["gpu_allocated_percent", "GPU allocated, %", "higher", "The same for nvidia.com/gpu.", (run) => run.placement.gpuPercent],
   ["imbalance_percent", "imbalance, points", null, "Standard deviation of the nodes' allocated shares of CPU; low = spread, high = packed.", (run) => run.placement.imbalancePercent],
-  ["preemptions", "preemptions", "lower", "Bound pods that were deleted before their end, by the scheduler or by the workload.", (run) => run.placement.preemptions],
+  ["preemptions", "preemptions", "lower", "Bound pods that were deleted before their end. If the workload deletes pods too, only those with the condition DisruptionTarget count.", (run) => run.placement.preemptions],
   ["needless_victims", "needless victims", "lower", "Evicted pods whose room no pod with a higher priority needed: until all those that were waiting had a node, none was bound to the victim's node, or the only one would have fitted beside the victim. Doubtful cases are not counted.", (run) => run.needlessVictims?.count ?? null],
   ["violations", "violated constraints", "lower", "Bindings to a node that never existed, bindings that a filter of Balsa's scheduler rejects (resources, ports, taints, affinity, spreading; not volumes and devices), and gangs that were only partly bound when their first pod or the run ended, or whose other pods had to wait for room.", (run) => run.violations.reduce((sum, { count }) => sum + count, 0)],
   ["control_plane_cpu_micros", "control plane CPU, µs/pod", null, "API server, store, Job controller, simulated nodes, and the creation of the pods.", (run) => ratio(run.usage.controlPlaneCpuSeconds, run.pods.length, 1e6)],
@@ -139,10 +148,20 @@ const JOB_ROWS = JOB_FIGURES.map(({ name, title, unit, better, definition }): Ro
   ({ jobs }) => jobs?.[name] ?? null,
 ]);
 
+/** The name of a metric ends with its unit. */
+const RATE_OR_TIME = /_(per_second|seconds|ms|micros)$/;
+
 export function metricsOf(time: RunPlan["time"]): Metric[] {
   const latencies = latencyRows(time);
   return [...time === "real" ? [THROUGHPUT, ...latencies] : [...latencies, ...JOB_ROWS], ...ROWS]
-    .map(([name, title, better, definition, of]) => ({ name, title, better, definition, of }));
+    .map(([name, title, better, definition, of]) => ({
+      name,
+      title,
+      better,
+      definition,
+      isRateOrTime: RATE_OR_TIME.test(name),
+      of,
+    }));
 }
 
 /** One line for the progress output. */

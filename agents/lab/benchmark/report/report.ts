@@ -9,7 +9,7 @@ import { meanOf } from "../../statistics.ts";
 import { compareSeries, comparisonTable, requestTable } from "./comparison.ts";
 import { figuresOf } from "./figures.ts";
 import type { Finding } from "./gate.ts";
-import { type Metric, metricsOf, throughputOf, waitedMicrosOf } from "./metrics.ts";
+import { type Metric, metricsOf, sustainedThroughputOf, waitedMicrosOf } from "./metrics.ts";
 import { fileNameOf, type Results, type Series, seriesOf } from "./results.ts";
 import { warningsOf } from "./warnings.ts";
 
@@ -83,7 +83,7 @@ function describeWarnings({ label, runs }: Series, results: Results): string[] {
 }
 
 function describeMiss({ label, runs }: Series, threshold: number): string[] {
-  const mean = meanOf(runs.map(throughputOf));
+  const mean = meanOf(runs.map(sustainedThroughputOf));
   if (runs.length === 0 || mean >= threshold) return [];
   const miss = `${Math.round(mean)} pods/s are below the workload's threshold of ${threshold}`;
   return [`${label}: ${miss}; --check makes that an error`];

@@ -103,7 +103,7 @@ Deno.test("schedulers are tested against the first one, and a failed one has no 
   assert.match(summary, /first +slow +same +broken \(failed\)\n/);
   assert.match(
     summary,
-    /throughput, pods\/s +50.00 ±\S+ +24.94 ±\S+ worse +50.00 ±\S+ n\.s\. +-\n/,
+    /throughput, pods\/s +49.\d+ \[4\S+, 5\S+\] +24.9\d \[\S+, \S+\] worse +49.\d+ \[\S+, \S+\] n\.s\. +-\n/,
   );
   assert.doesNotMatch(summary, /GPU/);
   assert.match(files.get("report.html")!, /broken failed: &lt;exited&gt;/);
@@ -156,6 +156,7 @@ Deno.test("a large difference that is not significant has a number of runs", () 
 function verdictsOf(a: readonly number[][], b: readonly number[][]): (string | undefined)[] {
   const [first, second] = seriesOf(resultsOf({ a: runsOf(1, 1, 1), b: runsOf(1, 1, 1) }), "A/b");
   const metrics = a.map((_, at): Metric => ({
+    isRateOrTime: true,
     ...{ name: `m${at}`, title: "", better: "lower", definition: "" },
     of: (run) => a[at][first.runs.indexOf(run)] ?? b[at][second.runs.indexOf(run)],
   }));

@@ -13,7 +13,7 @@ export interface Run {
 }
 
 /** Changes when the same runs give other metrics than before, so that baselines can be checked. */
-export const METHOD = 3;
+export const METHOD = 4;
 
 export interface Results {
   readonly method: number;

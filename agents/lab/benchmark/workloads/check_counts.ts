@@ -1,7 +1,9 @@
-/** PURE. Finds the counts with which a workload can't run, before a cluster is started for it. */
+/** PURE. Finds the counts and templates with which a workload can't run, before a cluster is started for it. */
+import { objectsOf, templateValuesOf } from "../../workloads/scheduler_perf/templates.ts";
 import {
   type Count,
   type Operation,
+  podCountOf,
   resolveCount,
   type Selected,
 } from "../../workloads/scheduler_perf/workload.ts";
@@ -32,9 +34,34 @@ export function countProblemOf({ testCase: { operations }, workload }: Selected)
   const isMeasuring = (it: Operation): boolean =>
     it.opcode === "startCollectingMetrics" ||
     it.opcode === "createJobs" && isAny([it.count, it.podsPerJob]) ||
-    it.opcode === "createPods" && it.collectMetrics === true && isAny([it.count]) ||
+    it.opcode === "createPods" && it.collectMetrics === true &&
+      isAny([it.count, it.countMultiplier ?? 1]) ||
     it.opcode === "createPodSets" && isAny([it.count]) && isMeasuring(it.createPods);
   return operations.some(isMeasuring) ? null : "it measures no pods";
+}
+
+/** Renders the first object of each template. The counts must be valid. @returns null = no problem */
+export function templateProblemOf({ testCase, workload }: Selected): string | null {
+  for (const given of testCase.operations) {
+    const it = given.opcode === "createPodSets" ? given.createPods : given;
+    const isPods = it.opcode === "createPods";
+    if (
+      !isPods && it.opcode !== "createNodes" && it.opcode !== "createAny" &&
+      it.opcode !== "updateAny"
+    ) continue;
+    const template = isPods ? it.template ?? testCase.podTemplate : it.template;
+    const count = isPods
+      ? podCountOf(it, workload.params)
+      : resolveCount(it.count ?? 1, workload.params);
+    try {
+      const values = templateValuesOf(it, workload);
+      if (template !== undefined) objectsOf(template, count, values, Math.min(1, count));
+    } catch (error) {
+      if (!(error instanceof SyntaxError)) throw error;
+      return `the template of operation ${testCase.operations.indexOf(given)}: ${error.message}`;
+    }
+  }
+  return null;
 }
 
 function secondsOf(operation: Operation): Count[] {
@@ -53,7 +80,13 @@ function countsOf(operation: Operation): (Count | undefined)[] {
     case "updateAny":
       return [operation.count ?? 1];
     case "createPods":
-      return [operation.count, operation.gangSize ?? 0, operation.steadyState?.isOn ?? 0];
+      return [
+        operation.count,
+        operation.countMultiplier ?? 1,
+        operation.signatureBatchSize ?? 1,
+        operation.gangSize ?? 0,
+        operation.steadyState?.isOn ?? 0,
+      ];
     case "createJobs":
       return [
         operation.count,

@@ -1,6 +1,6 @@
 /**
  * Runs one workload: its operations in order.
- * Source: executor.go of kube-scheduler's scheduler_perf (v1.36).
+ * Source: executor.go of kube-scheduler's scheduler_perf (v1.37).
  */
 import type { KubeObject } from "../../../api/meta.ts";
 import { pods } from "../../../api/resources.ts";
@@ -12,11 +12,18 @@ import { type Clock, sleep } from "../../../machine/clock.ts";
 import type { Addressing } from "../profiles/addressing.ts";
 import { allocateClaims, createDriver, usesDevices } from "./devices.ts";
 import { inParallel, ObjectWriter } from "./object_writer.ts";
-import { hasLabels, type Progress } from "./progress.ts";
+import type { Progress } from "./progress.ts";
 import { createTraceNodes, namespacesOf, type ReplayDeps, TraceReplay } from "./replay.ts";
 import type { ReplayResult } from "./replay_times.ts";
+import { keepSteady } from "./steady_state.ts";
 import { jobOf } from "./job_objects.ts";
-import { nodesOf, objectsOf, podsOf } from "../../workloads/scheduler_perf/templates.ts";
+import {
+  nodesOf,
+  objectsOf,
+  podsOf,
+  signatureOf,
+  templateValuesOf,
+} from "../../workloads/scheduler_perf/templates.ts";
 import { csiNodeOf, withVolume } from "./volumes.ts";
 import {
   type Barrier,
@@ -27,6 +34,7 @@ import {
   type CreatePods,
   type DeletePods,
   type Operation,
+  podCountOf,
   type PodLabels,
   type Replay,
   resolveCount,
@@ -46,8 +54,11 @@ export interface Phase {
   readonly namespaces: readonly string[];
   /** Absent = all pods of the namespaces. */
   readonly labels?: PodLabels;
-  /** In a steady state, it grows while the phase lasts. */
-  readonly pods: number;
+  /**
+   * In a steady state, it grows while the phase lasts. null = a collection, which needs only the
+   * pods that its operations wait for.
+   */
+  readonly pods: number | null;
   readonly isMeasured: boolean;
   /** True if the workload deletes the pods when they are bound. */
   readonly isSteady?: boolean;
@@ -70,12 +81,18 @@ export interface ExecutorDeps extends Pick<ReplayDeps, "arrivalClock" | "nowMicr
   readonly observe: (phase: Phase, perform: () => Promise<void>) => Promise<void>;
 }
 
+interface PodCreator {
+  readonly createAll: () => Promise<void>;
+  /** Creates the operation's first pod again, as upstream does in a steady state. */
+  readonly createOne: () => Promise<void>;
+}
+
 export class Executor {
   readonly #deps: ExecutorDeps;
   readonly #selected: Selected;
   readonly #writer: ObjectWriter;
-  /** Pods that no operation has waited for yet, by namespace, and all its pods. */
-  readonly #pending = new Map<string, { readonly own: number; readonly all: number }>();
+  /** Pods that no operation has waited for yet, by namespace. */
+  readonly #pending = new Map<string, number>();
   readonly #background: Promise<void>[] = [];
   readonly #components: { stop(): Promise<void> }[] = [];
   #isOver = false;
@@ -137,19 +154,12 @@ export class Executor {
 
   /** @returns the index of the operation that stops the collection */
   async #collect({ namespaces, labels }: StartCollectingMetrics, start: number): Promise<number> {
-    const { testCase } = this.#selected;
-    const { operations } = testCase;
+    const { operations } = this.#selected.testCase;
     const stop = operations
       .findIndex(({ opcode }, at) => at > start && opcode === "stopCollectingMetrics");
-    const measured = operations.flatMap((it, at) => {
-      if (at < start || at > stop) return [];
-      return this.#podOperations(it, at).filter(([, namespace]) => namespaces.includes(namespace))
-        .flatMap(([it]) => podsOf(it, testCase, this.#count(it.count)))
-        .filter((pod) => hasLabels(pod, labels));
-    });
     await this.#announceNodes();
     this.#isLast = stop === operations.length - 1;
-    await this.#observe({ namespaces, labels, pods: measured.length, isMeasured: true }, () => {
+    await this.#observe({ namespaces, labels, pods: null, isMeasured: true }, () => {
       this.#isCollecting = true;
       return this.#performAll(start + 1, stop).finally(() => this.#isCollecting = false);
     });
@@ -192,7 +202,8 @@ export class Executor {
       case "createAny": {
         const { count = 1, namespace, template } = operation;
         if (namespace) await this.#writer.createNamespace(namespace);
-        const objects = objectsOf(template, this.#count(count));
+        const values = templateValuesOf(operation, this.#selected.workload);
+        const objects = objectsOf(template, this.#count(count), values);
         return inParallel(objects.length, (i) => this.#createAny(objects[i], namespace));
       }
       case "updateAny":
@@ -216,7 +227,7 @@ export class Executor {
     const [first, count] = [this.#nodeCount, this.#count(operation.count)];
     this.#nodeCount += count;
     if (operation.hollow) return this.#startHollowNodes(count);
-    const nodes = nodesOf(operation, first, count);
+    const nodes = nodesOf(operation, first, this.#selected.workload);
     await inParallel(count, async (i) => {
       await this.#writer.create(nodes[i]);
       const limits = csiNodeOf(operation, nodes[i].metadata.name!);
@@ -233,53 +244,63 @@ export class Executor {
   }
 
   async #createPods(operation: CreatePods, namespace: string): Promise<void> {
-    const { client, clock, progress } = this.#deps;
+    const { progress } = this.#deps;
     await this.#writer.createNamespace(namespace);
-    const count = this.#count(operation.count);
-    const all = (progress.present.get(namespace) ?? 0) + count;
+    const count = podCountOf(operation, this.#selected.workload.params);
     const { collectMetrics: isMeasured = false, steadyState } = operation;
-    const create = this.#podCreator(operation, namespace);
+    const creator = this.#podCreator(operation, namespace);
     if (operation.skipWaitToCompletion) {
-      await create();
-      this.#pending.set(namespace, { all, own: (this.#pending.get(namespace)?.own ?? 0) + count });
+      await creator.createAll();
+      this.#pending.set(namespace, (this.#pending.get(namespace) ?? 0) + count);
       return;
     }
     const isSteady = this.#count(steadyState?.isOn ?? 0) > 0;
-    const millis = isSteady ? 1000 * this.#count(steadyState!.seconds) : 0;
     const phase = { namespaces: [namespace], pods: count, isMeasured, isSteady };
     await this.#observe(phase, async () => {
-      const endMillis = clock.nowMillis() + millis;
-      await create();
-      await progress.whenScheduled(namespace, all);
-      while (isSteady && clock.nowMillis() < endMillis) {
-        await client.deleteCollection(pods, { namespace, gracePeriodSeconds: 0 });
-        await progress.when(() => Number(!progress.present.get(namespace)), 1, "are deleted");
-        phase.pods += count;
-        await create();
-        await progress.whenScheduled(namespace, count);
-      }
+      // Earlier pods of the namespace can be meant to stay pending, so only bindings are counted.
+      const earlier = progress.bindingsIn(namespace);
+      if (isSteady) {
+        const replace = () => {
+          phase.pods++;
+          return creator.createOne();
+        };
+        const millis = 1000 * this.#count(steadyState!.seconds);
+        await keepSteady({ namespace, millis, fill: creator.createAll, replace }, this.#deps);
+      } else await creator.createAll();
+      const bound = () => progress.bindingsIn(namespace) - earlier;
+      await progress.when(bound, phase.pods, `of ${namespace} are scheduled`);
     });
   }
 
   /** Templates are rendered in advance, outside of the measured phase. */
-  #podCreator(operation: CreatePods, namespace: string): () => Promise<void> {
+  #podCreator(operation: CreatePods, namespace: string): PodCreator {
     const { addressing } = this.#deps;
     const { collectMetrics: isMeasured = false, gangSize = 0, volume } = operation;
-    const [count, size] = [this.#count(operation.count), this.#count(gangSize)];
-    const given = podsOf(operation, this.#selected.testCase, count);
+    const size = this.#count(gangSize);
+    const given = podsOf(operation, this.#selected);
+    const count = given.length;
     const singles = new Map([...new Set(given)].map((it) => [it, addressing.pod(it, namespace)]));
-    return async () => {
-      const gangs: Template[] = [];
-      for (let i = 0; size > 0 && i * size < count; i++) {
-        const gang = { name: `gang-${i}`, size: Math.min(size, count - i * size) };
-        gangs.push(await this.#writer.createGang(given[i * size], namespace, gang));
-      }
-      await this.#paced(count, isMeasured ? this.#selected.perSecond : 0, async (index) => {
-        const pod = size === 0 ? singles.get(given[index])! : gangs[Math.floor(index / size)];
-        // As upstream makes them: each pod right after its own volume and claim.
-        const whole = volume && await withVolume(pod, volume, { namespace, index }, this.#writer);
-        await this.#writer.create(whole ?? pod, { namespace });
-      });
+    const gangs: Template[] = [];
+    const create = async (index: number) => {
+      const pod = size === 0 ? singles.get(given[index])! : gangs[Math.floor(index / size)];
+      // As upstream makes them: each pod right after its own volume and claim.
+      const whole = volume
+        ? await withVolume(pod, volume, { namespace, index }, this.#writer)
+        : pod;
+      const signature = signatureOf(operation, this.#selected, index);
+      const labels = signature === undefined ? undefined : { ...pod.metadata.labels, signature };
+      if (index === 0) await this.#writer.createWhole(whole, { namespace, labels });
+      else await this.#writer.create(whole, { namespace, labels });
+    };
+    return {
+      createOne: () => create(0),
+      createAll: async () => {
+        for (let i = 0; size > 0 && i * size < count; i++) {
+          const gang = { name: `gang-${i}`, size: Math.min(size, count - i * size) };
+          gangs.push(await this.#writer.createGang(given[i * size], namespace, gang));
+        }
+        await this.#paced(count, isMeasured ? this.#selected.perSecond : 0, create);
+      },
     };
   }
 
@@ -393,9 +414,8 @@ export class Executor {
 
   async #barrier({ labels, namespaces, stageRequirement }: Barrier): Promise<void> {
     const { progress } = this.#deps;
-    for (const [namespace, { all, own }] of [...this.#pending]) {
+    for (const [namespace, count] of [...this.#pending]) {
       if (namespaces?.length && !namespaces.includes(namespace)) continue;
-      const count = labels === undefined ? all : own;
       if (stageRequirement === "Attempted") await progress.whenAttempted(namespace, count, labels);
       else {
         await progress.whenScheduled(namespace, count, labels);
@@ -423,7 +443,7 @@ export class Executor {
   }
 
   #createAny(template: Template, namespace?: string): Promise<KubeObject> {
-    return this.#writer.create(this.#addressed(template, namespace), { namespace });
+    return this.#writer.createWhole(this.#addressed(template, namespace), { namespace });
   }
 
   #addressed(template: Template, namespace = ""): Template {

@@ -18,8 +18,11 @@ import { type Selected, selectWorkloads } from "../../workloads/scheduler_perf/w
 /** At most this many nodes and pods in all. */
 const TINY = 60;
 
-/** @returns the number of measured pods; it waits for their bindings */
-async function run(selected: Selected): Promise<number> {
+/**
+ * @param signatures receives that label of each pod
+ * @returns the number of measured pods; it waits for their bindings
+ */
+async function run(selected: Selected, signatures: unknown[] = []): Promise<number> {
   await using stack = new AsyncDisposableStack();
   const directory = await Deno.makeTempDir();
   stack.defer(() => Deno.remove(directory, { recursive: true }));
@@ -42,6 +45,8 @@ async function run(selected: Selected): Promise<number> {
       await perform();
     },
   }, selected).run();
+  const { items } = await client.list(pods);
+  signatures.push(...items.map(({ metadata }) => metadata.labels?.signature).sort());
   return measured;
 }
 
@@ -68,6 +73,7 @@ const CONFIG = `
   workloadTemplate:
   - {opcode: createNodes, countParam: $nodes, labelNodePrepareStrategy: {labelKey: zone, labelValues: [a, b]}}
   - {opcode: createPods, count: 6, collectMetrics: true}
+  - {opcode: createPods, count: 3, signatureBatchSize: 2}
   - {opcode: barrier}
   workloads:
   - {name: 3Nodes, labels: [short], params: {nodes: 3}}
@@ -84,5 +90,7 @@ Deno.test("files in upstream's format run, and what is not supported is named", 
   const config = await readPerformanceConfig(`${directory}/performance-config.yaml`);
   await Deno.remove(directory, { recursive: true });
   assert.deepEqual(config.problems, ["Devices: operation reboot is not supported"]);
-  assert.equal(await run(selectWorkloads(config.testCases, "Spread")[0]), 6);
+  const signatures: unknown[] = [];
+  assert.equal(await run(selectWorkloads(config.testCases, "Spread")[0], signatures), 6);
+  assert.deepEqual(signatures, [0, 0, 0, 1, 1, 2, 3, 4, 5].map((it) => `signature-label-${it}`));
 });

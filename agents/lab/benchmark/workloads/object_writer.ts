@@ -6,12 +6,13 @@ import { ApiError } from "../../../api/status.ts";
 import type { Client } from "../../../client/client.ts";
 import { findServedKind } from "../../../client/find_resource.ts";
 import type { Addressing, Gang } from "../profiles/addressing.ts";
+import { droppedFieldOf, featureOf } from "./dropped_field.ts";
 import type { Template } from "../../workloads/scheduler_perf/workload.ts";
 
 /** Creations under way at the same time. */
 const IN_FLIGHT = 256;
 
-/** A workload that needs a kind which the API server does not have. */
+/** A workload that needs a kind or a field which the API server does not have. */
 export class NotServed extends Error {}
 
 interface Place {
@@ -71,6 +72,16 @@ export class ObjectWriter {
       resource,
       { ...created, status: object.status },
       { subresource: "status" },
+    );
+  }
+
+  /** As `create`, and rejects with NotServed if the server drops a field. */
+  async createWhole(template: Template, place: Place): Promise<KubeObject> {
+    const created = await this.create(template, place);
+    const dropped = droppedFieldOf(template, created);
+    if (dropped === null) return created;
+    throw new NotServed(
+      `the API server dropped ${dropped} of a ${template.kind}: it lacks ${featureOf(dropped)}`,
     );
   }
 

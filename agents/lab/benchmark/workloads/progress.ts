@@ -18,7 +18,15 @@ export interface ProgressOptions {
 }
 
 /** Pods were not scheduled in time. */
-export class Stalled extends Error {}
+export class Stalled extends Error {
+  /** The pods that the wait still needed. */
+  readonly missingPods: number;
+
+  constructor(message: string, missingPods = 0) {
+    super(message);
+    this.missingPods = missingPods;
+  }
+}
 
 const CHECK_MILLIS = 1000;
 
@@ -71,9 +79,14 @@ export class Progress {
     return this.when(reached, count, `of ${namespace} were attempted`);
   }
 
+  /** The bindings in a namespace so far, including those of pods that were deleted. */
+  bindingsIn(namespace: string): number {
+    return this.#bound.get(namespace) ?? 0;
+  }
+
   /** As `whenScheduled`; pods still count after their deletion. */
   whenBound(namespaces: readonly string[], count: number): Promise<void> {
-    const reached = () => namespaces.reduce((sum, name) => sum + (this.#bound.get(name) ?? 0), 0);
+    const reached = () => namespaces.reduce((sum, name) => sum + this.bindingsIn(name), 0);
     return this.when(reached, count, "were bound");
   }
 
@@ -104,7 +117,10 @@ export class Progress {
         this.#waits.delete(check);
         if (now >= count) return resolve();
         reject(
-          new Stalled(`${now} of ${count} pods ${text}, and no more for ${timeoutMillis / 1000} s`),
+          new Stalled(
+            `${now} of ${count} pods ${text}, and no more for ${timeoutMillis / 1000} s`,
+            count - now,
+          ),
         );
       };
       this.#waits.set(check, clock.every(CHECK_MILLIS, check));

@@ -1,14 +1,20 @@
 /**
  * Reads kube-scheduler's own benchmarks, a performance-config.yaml with the templates beside it, for
- * benchmarks and simulations. Every field that has no effect here becomes a note.
- * Source: test/integration/scheduler_perf/operations.go of Kubernetes v1.36.
+ * benchmarks and simulations. As upstream, it rejects unknown fields and unused parameters.
+ * Source: test/integration/scheduler_perf/operations.go of Kubernetes v1.37.
  */
-import { dirname, resolve } from "node:path";
+import { basename, dirname, resolve } from "node:path";
 import { z } from "zod";
 import { parseYaml } from "../../../api/text/yaml.ts";
 import { parseDuration } from "../../../api/time.ts";
 import { readTextFile, TextFileError } from "../../../../store/base/files/text_file.ts";
-import { objectsOf, parseObject } from "./templates.ts";
+import {
+  DECLARED_FEATURES,
+  objectsOf,
+  parseObject,
+  parseObjectTemplate,
+  referenceOf,
+} from "./templates.ts";
 import type {
   Count,
   CreatePods,
@@ -22,6 +28,8 @@ import type {
 const NANOS_PER_SECOND = 1e9;
 /** These have the fields of v1, which is the only version that Balsa serves. */
 const EARLIER_DEVICE_API = /^(apiVersion: *resource\.k8s\.io\/)(v1beta2|v1alpha3)\b/m;
+/** Upstream reads each PodGroup into its type of v1beta1, whatever the file states. */
+const ALPHA_GROUP_API = /^(apiVersion: *scheduling\.k8s\.io\/)v1alpha3\b/m;
 
 export interface PerformanceConfig {
   readonly testCases: readonly TestCase[];
@@ -61,7 +69,7 @@ const labels = z.record(text, text);
 const anything = z.record(text, z.unknown());
 const rate = z.number().min(0);
 
-/** The fields of one object. It remembers which were read, so that the others can be reported. */
+/** The fields of one object. It remembers which were read, so that the others can be rejected. */
 class Fields {
   readonly #place: string;
   readonly #unread: Map<string, unknown>;
@@ -89,8 +97,13 @@ class Fields {
 
   /** A value, or the parameter that `…Param` names. */
   count(name = "count", type: z.ZodType<number> = z.number()): Count | undefined {
-    const [value, parameter] = [this.optional(name, type), this.optional(`${name}Param`, text)];
-    return parameter === undefined ? value : `$${parameter.replace(/^\$/, "")}`;
+    const value = this.optional(name, type);
+    return this.parameter(`${name}Param`) ?? value;
+  }
+
+  parameter(name: string): Count | undefined {
+    const given = this.optional(name, text);
+    return given === undefined ? undefined : `$${given.replace(/^\$/, "")}`;
   }
 
   requiredCount(name = "count", type?: z.ZodType<number>): Count {
@@ -99,8 +112,10 @@ class Fields {
     throw new SyntaxError(`${this.#place} has neither ${name} nor ${name}Param`);
   }
 
-  notes(): string[] {
-    return [...this.#unread.keys()].map((name) => `${name} of ${this.#place} is not applied`);
+  /** Call it when all known fields have been read. */
+  rejectOthers(): void {
+    const [name] = this.#unread.keys();
+    if (name !== undefined) throw new SyntaxError(`${this.#place} has the unknown field ${name}`);
   }
 }
 
@@ -108,7 +123,10 @@ const seconds = text.transform((it) => (parseDuration(it) ?? NaN) / NANOS_PER_SE
   .pipe(z.number("must be a duration such as 10s"));
 const flag = z.boolean().transform(Number);
 /** `--set` takes numbers, so durations become seconds, and booleans 0 or 1. */
-const parameter = z.union([z.number(), flag, seconds], "must be a number, a boolean or a duration");
+const parameter = z.union([z.number(), flag, seconds]);
+const featureGates = z.record(text, z.boolean());
+/** These write a profile of upstream's own process. */
+const PROFILING = ["startCollectingProfile", "stopCollectingProfile"];
 
 class CaseReader {
   readonly #directory: string;
@@ -128,26 +146,36 @@ class CaseReader {
       : { ...await this.#object(configPath), metadata: undefined };
     const operations: Operation[] = [];
     for (const it of fields.optional("workloadTemplate", z.array(anything)) ?? []) {
+      if (PROFILING.includes(String(it.opcode))) {
+        this.#notes.add("profiles are not collected");
+        // The default namespace of an operation depends on its position.
+        operations.push({ opcode: "sleep", seconds: 0 });
+        continue;
+      }
       operations.push(
         await this.#within(`operation ${it.opcode}`, it, (it) => this.#operation(it)),
       );
     }
     checkCollection(operations);
-    const gates = fields.optional("featureGates", anything);
-    const hasSelector = fields.optional("defaultThresholdMetricSelector", anything) !== undefined;
-    const used = JSON.stringify(operations);
+    const shared: SharedFields = {
+      gates: fields.optional("featureGates", featureGates),
+      labels: fields.optional("labels", texts) ?? [],
+      hasSelector: fields.optional("defaultThresholdMetricSelector", anything) !== undefined,
+      topic: basename(resolve(this.#directory)),
+      ...parametersIn(operations),
+    };
     const workloads = (fields.optional("workloads", z.array(anything)) ?? [])
-      .map((it) => workloadOf(new Fields("the workload", it), { gates, hasSelector, used }));
-    // Labels only select cases.
-    fields.optional("labels", texts);
-    const notes = [...fields.notes(), ...this.#notes];
-    return { name, podTemplate, schedulerConfig, operations, workloads, notes };
+      .map((it) => workloadOf(new Fields("the workload", it), shared));
+    // It selects among kube-scheduler's own metrics, which are not part of the results.
+    fields.optional("metricsCollectorConfig", anything);
+    fields.rejectOthers();
+    return { name, podTemplate, schedulerConfig, operations, workloads, notes: [...this.#notes] };
   }
 
   async #within<T>(place: string, draft: unknown, read: (it: Fields) => Promise<T>): Promise<T> {
     const fields = new Fields(place, draft);
     const result = await read(fields);
-    for (const note of fields.notes()) this.#notes.add(note);
+    fields.rejectOthers();
     return result;
   }
 
@@ -173,8 +201,11 @@ class CaseReader {
         return { opcode, count: it.requiredCount(), namespacePrefix, createPods };
       }
       case "createResourceClaims":
-      case "createAny":
-        return { opcode: "createAny", ...await this.#objects(it) };
+      case "createPodGroups":
+      case "createAny": {
+        const templateParams = it.optional("templateParams", anything);
+        return { opcode: "createAny", ...await this.#objects(it), templateParams };
+      }
       case "updateAny": {
         const subresource = it.optional("subresources", texts)?.join("/");
         const perSecond = it.optional("updatePerSecond", rate);
@@ -208,6 +239,7 @@ class CaseReader {
       opcode: "createNodes",
       count: it.requiredCount(),
       template: await this.#source(it.optional("nodeTemplatePath", text)),
+      templateParams: it.optional("templateParams", anything),
       label: label && { key: label.labelKey, values: label.labelValues },
       uniqueLabel: it.optional("uniqueNodeLabelStrategy", UNIQUE_STRATEGY)?.labelKey,
       allocatable: offers?.nodeAllocatable,
@@ -223,10 +255,16 @@ class CaseReader {
       volume: await this.#object(it.required("persistentVolumeTemplatePath", text)),
     };
     const isOn = it.count("steadyState", flag);
+    const duration = isOn ? it.requiredCount("duration", seconds) : it.count("duration", seconds);
     return {
-      ...{ opcode: "createPods", count: it.requiredCount(), volume },
+      opcode: "createPods",
+      count: it.requiredCount(),
+      countMultiplier: it.parameter("countMultiplierParam"),
+      signatureBatchSize: it.count("signatureBatchSize"),
+      volume,
+      templateParams: it.optional("templateParams", anything),
       template: await this.#source(it.optional("podTemplatePath", text)),
-      steadyState: isOn ? { isOn, seconds: it.requiredCount("duration", seconds) } : undefined,
+      steadyState: duration === undefined ? undefined : { isOn: isOn ?? 0, seconds: duration },
       namespace: it.optional("namespace", text),
       collectMetrics: it.optional("collectMetrics", z.boolean()),
       skipWaitToCompletion: it.optional("skipWaitToCompletion", z.boolean()),
@@ -240,13 +278,10 @@ class CaseReader {
   async #source(path: string | undefined): Promise<TemplateSource | undefined> {
     if (path === undefined) return undefined;
     const given = await readTextFile(resolve(this.#directory, path));
-    const source = given.replace(EARLIER_DEVICE_API, (_, start, version) => {
-      this.#notes.add(`objects of resource.k8s.io/${version} are created as v1`);
-      return `${start}v1`;
-    });
+    const source = given.replace(EARLIER_DEVICE_API, "$1v1").replace(ALPHA_GROUP_API, "$1v1beta1");
     return inFile(path, () => {
       if (!source.includes("{{")) return parseObject(source);
-      objectsOf(source, 1);
+      parseObjectTemplate(source);
       return source;
     });
   }
@@ -312,27 +347,74 @@ function checkCollection(operations: readonly Operation[]): void {
   throw new SyntaxError("startCollectingMetrics and stopCollectingMetrics must alternate");
 }
 
-/** @param used the text of the case's operations */
-function workloadOf(
-  it: Fields,
-  { gates, hasSelector, used }: { gates?: object; hasSelector: boolean; used: string },
-): Workload {
+/** The names of the parameters that a case's operations refer to. */
+interface UsedParameters {
+  readonly inCounts: ReadonlySet<string>;
+  readonly inTemplates: ReadonlySet<string>;
+}
+
+function parametersIn(operations: readonly Operation[]): UsedParameters {
+  const inCounts = new Set<string>();
+  const inTemplates = new Set<string>();
+  const visit = (fields: object, names: Set<string>) => {
+    for (const [key, value] of Object.entries(fields)) {
+      const reference = referenceOf(value);
+      if (reference !== null) names.add(reference.name);
+      else if (key === "templateParams") visit(value ?? {}, inTemplates);
+      else if (key === "createPods" || key === "steadyState") visit(value ?? {}, names);
+    }
+  };
+  for (const operation of operations) visit(operation, inCounts);
+  return { inCounts, inTemplates };
+}
+
+/** The fields of a case that apply to each of its workloads. */
+interface SharedFields extends UsedParameters {
+  readonly gates: Workload["featureGates"];
+  readonly labels: readonly string[];
+  readonly hasSelector: boolean;
+  /** It selects among several thresholds. Upstream's tests name it after their directory. */
+  readonly topic: string;
+}
+
+function workloadOf(it: Fields, shared: SharedFields): Workload {
   const name = it.required("name", z.coerce.string());
-  const params = it.optional("params", z.record(text, parameter)) ?? {};
-  const given = it.optional("threshold", z.union([rate, anything]));
-  const isOther = it.optional("thresholdMetricSelector", anything) !== undefined || hasSelector;
-  const threshold = typeof given === "number" && !isOther ? given : undefined;
-  const allGates = Object.entries({ ...gates, ...it.optional("featureGates", anything) });
-  it.optional("labels", texts);
+  const parameters = parametersOf(name, it.optional("params", anything) ?? {}, shared);
+  const given = it.optional("threshold", z.union([rate, z.record(text, rate)]));
+  const isOther = it.optional("thresholdMetricSelector", anything) !== undefined ||
+    shared.hasSelector;
+  const ofTopic = typeof given === "object" ? given[shared.topic] : given;
+  const threshold = isOther ? undefined : ofTopic;
+  const gates = { ...shared.gates, ...it.optional("featureGates", featureGates) };
+  const labels = [...shared.labels, ...it.optional("labels", texts) ?? []];
+  it.rejectOthers();
   const notes = [
-    ...it.notes(),
-    ...Object.keys(params).filter((key) => !used.includes(`"$${key}"`))
-      .map((key) => `no operation uses the parameter ${key}`),
     given !== undefined && threshold === undefined &&
-    "the threshold is not applied, as it is not one number for the throughput; use --threshold",
-    allGates.length > 0 &&
-    `feature gates are not applied (${allGates.map((pair) => pair.join("=")).join(", ")}): ` +
-      "each scheduler runs with its own",
+    "the threshold is not applied, as it is for another metric or topic; use --threshold",
+    DECLARED_FEATURES in parameters.params &&
+    "nodes declare the features, but no pod needs them: upstream compiles them into its scheduler",
   ].filter((note) => note !== false);
-  return { name, params, threshold, notes };
+  return { name, ...parameters, labels, featureGates: gates, threshold, notes };
+}
+
+function parametersOf(
+  workload: string,
+  given: Readonly<Record<string, unknown>>,
+  { inCounts, inTemplates }: UsedParameters,
+): Pick<Workload, "params" | "values"> {
+  const params: Record<string, number> = {};
+  const values: Record<string, unknown> = {};
+  for (const [name, value] of Object.entries(given)) {
+    const subject = `the parameter ${name} of workload ${workload}`;
+    const isCount = inCounts.has(name) || name === DECLARED_FEATURES;
+    if (!isCount && !inTemplates.has(name)) throw new SyntaxError(`no operation uses ${subject}`);
+    if (typeof value !== "number") values[name] = value;
+    if (typeof value !== "number" && !isCount) continue;
+    const parsed = parameter.safeParse(value);
+    if (!parsed.success) {
+      throw new SyntaxError(`${subject} must be a number, a boolean or a duration`);
+    }
+    params[name] = parsed.data;
+  }
+  return { params, values };
 }

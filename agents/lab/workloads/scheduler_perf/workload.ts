@@ -1,6 +1,6 @@
 /**
  * A scheduling workload: nodes and pods to create, in order, and the phases to measure.
- * Source: opcodes and names of kube-scheduler's scheduler_perf (v1.36), except for `createJobs` and
+ * Source: opcodes and names of kube-scheduler's scheduler_perf (v1.37), except for `createJobs` and
  * `replay`.
  */
 import type { KubeObject } from "../../../api/meta.ts";
@@ -17,8 +17,13 @@ export type Template = Pick<KubeObject, "apiVersion" | "kind"> & Record<string, 
   };
 };
 
-/** An object, or the text of a Go template that has `.Index` and `.Count`. */
+/** An object, or the text of a Go template that has `.Index`, `.Count` and its parameters. */
 export type TemplateSource = Template | string;
+
+export interface Templated {
+  /** Values for the operation's template. `$name` or `$name|default` is a workload's parameter. */
+  readonly templateParams?: Readonly<Record<string, unknown>>;
+}
 
 /** Selects the pods that have all of them. */
 export type PodLabels = Readonly<Record<string, string>>;
@@ -26,7 +31,7 @@ export type PodLabels = Readonly<Record<string, string>>;
 /** A number, or the name of a parameter with `$` before it. */
 export type Count = number | `$${string}`;
 
-export interface CreateNodes {
+export interface CreateNodes extends Templated {
   readonly opcode: "createNodes";
   readonly count: Count;
   /** Default: 4 CPUs, 32 GiB, 110 pods. */
@@ -52,9 +57,13 @@ export interface CreateNamespaces {
   readonly template?: Template;
 }
 
-export interface CreatePods {
+export interface CreatePods extends Templated {
   readonly opcode: "createPods";
   readonly count: Count;
+  /** The number of pods is the product of the two counts. Default: 1. */
+  readonly countMultiplier?: Count;
+  /** Consecutive pods of a template that have the same label `signature`. Default, or 0: one. */
+  readonly signatureBatchSize?: Count;
   /** Default: the case's own. */
   readonly template?: TemplateSource;
   /** Default: `namespace-` and the number of the operation. */
@@ -65,7 +74,7 @@ export interface CreatePods {
   readonly volume?: { readonly volume: Template; readonly claim: Template };
   /** Pods of each group, which start together or not at all. Default: no groups. */
   readonly gangSize?: Count;
-  /** Unless `isOn` is 0, the pods are deleted when all are bound, and created again. */
+  /** Unless `isOn` is 0, each pod is replaced when it is bound, for that many seconds. */
   readonly steadyState?: { readonly isOn: Count; readonly seconds: Count };
 }
 
@@ -101,7 +110,7 @@ export interface CreatePodSets {
   readonly createPods: CreatePods;
 }
 
-export interface CreateAny {
+export interface CreateAny extends Templated {
   readonly opcode: "createAny";
   readonly template: TemplateSource;
   /** Default: 1. */
@@ -197,6 +206,12 @@ export type Params = Readonly<Record<string, number>>;
 export interface Workload {
   readonly name: string;
   readonly params: Params;
+  /** The parameters that are not numbers, as templates get them; absent = none. */
+  readonly values?: Readonly<Record<string, unknown>>;
+  /** Its own labels and those of its case; absent = none. */
+  readonly labels?: readonly string[];
+  /** The gates for the scheduler; absent = none. */
+  readonly featureGates?: Readonly<Record<string, boolean>>;
   /** The least throughput, in pods per second; absent or 0 = none. */
   readonly threshold?: number;
   /** Fields of its file that have no effect. */
@@ -238,12 +253,21 @@ export function isMeasured(testCase: TestCase): boolean {
   });
 }
 
-/** Errors: throws on a parameter that the workload does not name. */
+/** Errors: throws SyntaxError for a parameter that the workload does not name. */
 export function resolveCount(count: Count, params: Params): number {
   if (typeof count === "number") return count;
   const value = params[count.slice(1)];
-  if (value === undefined) throw new Error(`the workload has no parameter ${count.slice(1)}`);
+  if (value === undefined) throw new SyntaxError(`the workload has no parameter ${count.slice(1)}`);
   return value;
+}
+
+export function podCountOf({ count, countMultiplier = 1 }: CreatePods, params: Params): number {
+  return resolveCount(count, params) * resolveCount(countMultiplier, params);
+}
+
+/** @param filters labels that it must have, or lack if they begin with `-`; a `+` is optional */
+export function matchesLabels({ labels = [] }: Workload, filters: readonly string[]): boolean {
+  return filters.every((it) => labels.includes(it.replace(/^[+-]/, "")) !== it.startsWith("-"));
 }
 
 /** Upstream names variants of a workload after feature gates; the built-in cases have none. */

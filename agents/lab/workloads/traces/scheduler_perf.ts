@@ -4,7 +4,13 @@ import { encodeNode, encodeSpec } from "../../../kube_scheduler/encode.ts";
 import { StartupError } from "../../../machine/startup_error.ts";
 import { readPerformanceConfig } from "../scheduler_perf/performance_config.ts";
 import { nodesOf, podsOf } from "../scheduler_perf/templates.ts";
-import type { Count, CreatePods, Operation, Selected } from "../scheduler_perf/workload.ts";
+import {
+  type Count,
+  type CreatePods,
+  type Operation,
+  resolveCount,
+  type Selected,
+} from "../scheduler_perf/workload.ts";
 import { fileNamed } from "./table.ts";
 import type { TraceFormat, TraceInput } from "./trace_format.ts";
 
@@ -85,7 +91,7 @@ class Performance {
   #perform(operation: Operation, namespace: string): boolean {
     switch (operation.opcode) {
       case "createNodes":
-        for (const node of nodesOf(operation, this.#nodes, this.#count(operation.count))) {
+        for (const node of nodesOf(operation, this.#nodes, this.#chosen.workload)) {
           this.#nodes++;
           this.#input.builder.addNode(encodeNode({ spec: {}, ...node } as Node));
         }
@@ -122,7 +128,7 @@ class Performance {
           "only balsa benchmark applies",
       );
     }
-    const all = podsOf(operation, this.#chosen.testCase, this.#count(operation.count));
+    const all = podsOf(operation, this.#chosen);
     const groups = [...Map.groupBy(all, (pod) => pod)];
     for (const [at, [pod, { length }]] of groups.entries()) {
       const { generateName = "pod", name } = pod.metadata;
@@ -138,9 +144,6 @@ class Performance {
   }
 
   #count(count: Count): number {
-    const { file, testCase, workload } = this.#chosen;
-    const value = typeof count === "number" ? count : workload.params[count.slice(1)];
-    if (value !== undefined) return value;
-    throw new SyntaxError(`${file}: ${testCase.name} has no parameter ${count}`);
+    return resolveCount(count, this.#chosen.workload.params);
   }
 }

@@ -51,7 +51,16 @@ const basic: TestCase = {
 const onePerNode: TestCase = {
   name: "OnePerNode",
   podTemplate: podFilling,
-  operations: basic.operations,
+  operations: [
+    { opcode: "createNodes", count: "$initNodes" },
+    { opcode: "createPods", count: "$initPods", signatureBatchSize: "$initPods" },
+    {
+      opcode: "createPods",
+      count: "$measurePods",
+      signatureBatchSize: "$measurePods",
+      collectMetrics: true,
+    },
+  ],
   workloads: [
     { name: "5Nodes", params: { initNodes: 5, initPods: 1, measurePods: 4 } },
     { name: "5000Nodes_4000Pods", params: { initNodes: 5000, initPods: 500, measurePods: 4000 } },
