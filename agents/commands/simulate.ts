@@ -41,9 +41,6 @@ function check(flags: FlagValues<typeof sections>): string[] {
   }).find(([, value]) => value) ?? [];
   return [
     ...checkWorkloadFlags(flags),
-    ...flags.durationSeconds !== null && !flags.controllers
-      ? ["--duration needs --with-controllers"]
-      : [],
     ...flags.demand && flags.scale !== 1 ? ["--scale can't be combined with --demand"] : [],
     ...timed && flags.demand
       ? [`${timed} can't be combined with --demand, which has no times`]

@@ -59,8 +59,8 @@ export const CONTROLLERS_FLAGS = {
   "with-controllers": [
     boolean,
     "false",
-    "run the objects of --manifests, --cluster or --snapshot on the API server and controllers of " +
-    "a cluster: CronJobs fire, Jobs continue, Deployments are rolled out",
+    "run the objects of --cluster or --snapshot, or plain Pods, on the API server and controllers " +
+    "of a cluster; manifests with a controller always run there",
     "controllers",
   ],
   "duration": [

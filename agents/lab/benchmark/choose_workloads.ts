@@ -93,7 +93,8 @@ export async function chooseWorkloads(flags: WorkloadFlags): Promise<Choice> {
     throw new StartupError(`--set ${unknown[0]}: the parameters are ${[...known].join(", ")}`);
   }
   const inputs = config === null ? [] : [await describeFile(config)];
-  const chosen = unique.map(({ testCase, workload, name }): ChosenWorkload => {
+  const unusable = workloads.length > 0 ? [] : [...leftOut];
+  const chosen = unique.flatMap(({ testCase, workload, name }): ChosenWorkload[] => {
     const changes = parameters.filter(([name]) => Object.hasOwn(workload.params, name));
     const selected = {
       testCase,
@@ -103,13 +104,20 @@ export async function chooseWorkloads(flags: WorkloadFlags): Promise<Choice> {
       ...rate !== null && { perSecond: rate },
     };
     const problem = countProblemOf(selected) ?? templateProblemOf(selected);
-    if (problem !== null) throw new StartupError(`workload ${selected.name}: ${problem}`);
+    if (problem !== null) {
+      const isNamed = workloads.length > 0 || unique.length === 1;
+      if (isNamed) throw new StartupError(`workload ${selected.name}: ${problem}`);
+      console.error(`left out: ${selected.name}: ${problem}`);
+      unusable.push(`${selected.name}: ${problem}`);
+      return [];
+    }
     const assumptions = [...testCase.notes ?? [], ...workload.notes ?? []];
     for (const note of assumptions) console.error(`note: ${name}: ${note}`);
-    return { selected, threshold: workload.threshold, assumptions, inputs };
+    return [{ selected, threshold: workload.threshold, assumptions, inputs }];
   });
   if (source !== null) chosen.push(await loadTrace(source, flags));
-  return { workloads: chosen, leftOut: workloads.length > 0 ? [] : leftOut };
+  if (chosen.length === 0) throw new StartupError(`--config ${config} has no workload that can run`);
+  return { workloads: chosen, leftOut: unusable };
 }
 
 /** As in `balsa simulate`, `--workload` selects a part of a trace, unless it names a case. */

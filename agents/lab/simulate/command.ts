@@ -11,11 +11,8 @@ import {
 import { problemOf } from "../simulation/analysis/figures.ts";
 import { formatTable } from "../report/format_table.ts";
 import { KeptResults } from "./kept_results.ts";
-import {
-  type LoadedWorkload,
-  loadWorkload,
-  type WorkloadSource,
-} from "../workloads/load_workload.ts";
+import type { WorkloadSource } from "../workloads/load_workload.ts";
+import { type LoadedInput, loadInput } from "../simulation/load_input.ts";
 import { findModel } from "../simulation/model/load_model.ts";
 import { findMoves, formatMoves } from "../simulation/analysis/moved.ts";
 import { emptyClusterWarning } from "../workloads/changes/offered_load.ts";
@@ -31,7 +28,6 @@ import {
 } from "../report/provenance.ts";
 import { type ResultFiles, writePods, writeResults } from "../report/write_results.ts";
 import type { RunResult } from "../simulation/run.ts";
-import { checkFit } from "../workloads/changes/check_fit.ts";
 import { checkWindows, type JobWindow } from "../workloads/changes/window.ts";
 import { changeWorkload, type WorkloadChanges } from "../workloads/changes/workload_changes.ts";
 
@@ -83,7 +79,8 @@ export async function simulate(options: SimulateOptions): Promise<0 | 1> {
   if (options.podsCsv && options.resume !== null) {
     throw new StartupError("--pods-csv can't be combined with --resume, which keeps no pods");
   }
-  const { workload, skipped, cluster } = await load(options);
+  const { workload: loaded, skipped, cluster } = await load(options);
+  const workload = changeWorkload(loaded, options);
   printOmissions(workload, skipped);
   if (options.demand !== null && !workload.nodes.some(({ gpus }) => gpus !== undefined)) {
     throw new StartupError(
@@ -144,11 +141,11 @@ async function resume(path: string, experiment: WorkloadExperiment): Promise<Kep
 }
 
 async function provenanceOf(
-  { source, quotas, controllers }: SimulateOptions,
+  { source, quotas }: SimulateOptions,
   experiment: WorkloadExperiment,
   skippedRows: number,
 ): Promise<Provenance> {
-  const settings = controllers ? { controllers } : undefined;
+  const settings = experiment.cluster && { controllers: true };
   const workload = { ...experiment, name: "workload", source, quotas, skippedRows, settings };
   return {
     program: await describeProgram(),
@@ -157,27 +154,13 @@ async function provenanceOf(
   };
 }
 
-interface Loaded extends LoadedWorkload {
-  readonly cluster?: WorkloadExperiment["cluster"];
-}
-
 /** Errors: rejects with StartupError, TextFileError, ApiError. */
-async function load(options: SimulateOptions): Promise<Loaded> {
-  const { controllers = false, source, demand, scale, moved, quotas } = options;
-  if (!controllers) {
-    const { workload, skipped } = await loadWorkload(source, quotas);
-    if (demand === null) checkFit(workload, source);
-    return { workload: changeWorkload(workload, options), skipped };
-  }
-  if (quotas) {
-    throw new StartupError(
-      "--quotas can't be combined with --with-controllers; add ResourceQuotas to the objects",
-    );
-  }
-  const [other] = Object.entries({
-    "--demand": demand,
-    "--scale": scale !== 1,
-    "--moved": moved,
+function load(options: SimulateOptions): Promise<LoadedInput> {
+  return loadInput(options, {
+    "--quotas": options.quotas,
+    "--demand": options.demand,
+    "--scale": options.scale !== 1,
+    "--moved": options.moved,
     "--model": options.model,
     "--load": options.load,
     "--estimates": options.estimates,
@@ -189,17 +172,7 @@ async function load(options: SimulateOptions): Promise<Loaded> {
     "--start-cost": options.startCost,
     "--restart-cost": options.restartCost,
     "--migration-cost": options.migrationCost,
-  }).find(([, value]) => value) ?? [];
-  if (other !== undefined) {
-    throw new StartupError(
-      `${other} can't be combined with --with-controllers: it needs all pods at the start`,
-    );
-  }
-  const { loadObjects } = await import("../simulation/controllers/load_objects.ts");
-  const { objects, ...loaded } = await loadObjects(source);
-  const { durationSeconds = null } = options;
-  const limitMillis = durationSeconds === null ? null : durationSeconds * 1000;
-  return { ...loaded, cluster: { objects, limitMillis } };
+  });
 }
 
 /** Problems of policies and controllers, without duplicates. */

@@ -12,6 +12,8 @@ import { WHOLE_TRACE } from "../../../tests/support/trace_files.ts";
 import { compare } from "./analysis/compare.ts";
 import { metricsOf } from "./analysis/figures.ts";
 import { loadWorkload } from "../workloads/load_workload.ts";
+import { runTask } from "./experiment.ts";
+import { loadInput } from "./load_input.ts";
 import { findPolicySource } from "./policies/load_policy.ts";
 import { SeededRandom } from "../random.ts";
 import { chartsOf } from "../report/charts.ts";
@@ -219,51 +221,27 @@ Deno.test("energy is shown only for known models of GPUs", async () => {
   for (const model of ["H100", ""]) assert.equal(await energyOf(model), undefined);
 });
 
-Deno.test("objects of manifests have their effect in a cluster, or are rejected", async () => {
-  const jobOf = (
-    metadata: string,
-    spec: string,
-    duration = "",
-    pod = "",
-  ) => `{apiVersion: batch/v1, kind: Job, metadata: {${metadata}}, spec: {${spec} template: {
-      metadata: {annotations: {${duration && `balsa.dev/duration: ${duration}`}}},
-      spec: {${pod} containers: [{name: c, resources: {requests: {cpu: "4"}}}]}}}}`;
-  const simulate = async (...objects: string[]) => {
-    const files = [fileOf("all.yaml", objects.map((it) => `---\n${it}`))];
-    return metricsOf(
-      (await runSource({ kind: "manifests", files, nodes: fileOf("n.csv", CPU_NODES) }))[0],
-    );
-  };
-  const short = jobOf("name: short", "", "10s");
-  const map = "{apiVersion: v1, kind: ConfigMap, metadata: {name: m}}";
-  const held = jobOf("name: held", "suspend: true,", "1000s");
-  assert.equal((await simulate(short, held, map)).makespan_seconds, 10);
-  assert.equal((await simulate(jobOf("name: j", "completions: 100,"))).unschedulable_pods, 0);
-  const twins = await simulate(
-    jobOf("name: train, namespace: a", "completions: 10,", "10s"),
-    jobOf(
-      "name: train, namespace: b, annotations: {balsa.dev/arrival: 1000s}",
-      "completions: 2,",
-      "10s",
-    ),
-  );
-  assert.equal(twins.makespan_seconds, 1020);
-  const limited = (spec: string) => jobOf("name: j", spec, "1000s", "activeDeadlineSeconds: 100,");
-  assert.equal((await simulate(limited("backoffLimit: 0,"))).makespan_seconds, 100);
+Deno.test("manifests with a controller run in a cluster, and exclude the flags of plain pods", async () => {
+  const template = `{metadata: {labels: {app: a}},
+    spec: {containers: [{name: c, image: i, resources: {requests: {cpu: "20"}}}]}}`;
+  const set = `{apiVersion: apps/v1, kind: StatefulSet, metadata: {name: db},
+    spec: {replicas: 10, selector: {matchLabels: {app: a}}, template: ${template}}}`;
+  const sourceOf = (text: string) =>
+    ({ kind: "manifests", files: [fileOf("all.yaml", [text])], nodes: fileOf("n.csv", CPU_NODES) }) as const;
+  const source = sourceOf(set);
+  const { workload: trace, cluster } = await loadInput({ source }, { "--load": null });
+  const policy = await findPolicySource("default");
+  const experiment = { trace, cluster, policies: [policy], seeds: [1], demandPercent: null, scale: 1 };
+  const result = await runTask(experiment, { policy, seed: 1 });
+  // A StatefulSet creates each pod only when the previous one is ready.
+  assert.deepEqual([result.pods, result.unschedulable], [3, 1]);
   await assert.rejects(
-    simulate(limited("")),
-    /Job j has pods that fail, and needs --with-controllers/,
+    loadInput({ source }, { "--load": 0.9 }),
+    /--load needs all pods at the start, but StatefulSet db needs a cluster/,
   );
-  for (
-    const type of ["apps/v1, kind: DaemonSet", "v1, kind: LimitRange", "v1, kind: ResourceQuota"]
-  ) {
-    await assert.rejects(
-      simulate(short, `{apiVersion: ${type}, metadata: {name: x}}`),
-      /x needs --with-controllers/,
-    );
-  }
-  const foreign = short.replace("batch/v1", "batch.volcano.sh/v1alpha1");
-  await assert.rejects(simulate(short, foreign), /creates pods through an operator/);
+  await assert.rejects(loadWorkload(source), /StatefulSet db needs a cluster with controllers/);
+  const foreign = sourceOf(set.replace("apps/v1", "apps.kruise.io/v1beta1"));
+  await assert.rejects(loadInput({ source: foreign }, {}), /creates pods through an operator/);
 });
 
 Deno.test("a configuration with two profiles is rejected", () =>

@@ -65,33 +65,6 @@ Deno.test("a pod is pending until another one ends", () => {
   assert.deepEqual(result.samples, []);
 });
 
-Deno.test("a Job creates its next pod when one has ended", () => {
-  const job = (parallelism: number) =>
-    JSON.stringify({
-      apiVersion: "batch/v1",
-      kind: "Job",
-      metadata: { name: "work" },
-      spec: {
-        completions: 4,
-        parallelism,
-        template: {
-          metadata: { annotations: { "balsa.dev/duration": "60s" } },
-          spec: { containers: [{ name: "c", image: "i", resources: { requests: { cpu: "1" } } }] },
-        },
-      },
-    });
-  const usedOf = (parallelism: number) => {
-    const { pods } = readManifests([{ name: "job", text: job(parallelism) }]);
-    const result = runWith({ nodes: [node("a", 4000)], pods });
-    return [
-      result.completionSeconds.count,
-      result.completionSeconds.most,
-      result.means.cpuAllocated,
-    ];
-  };
-  assert.deepEqual([1, 2, 4].map(usedOf), [[4, 60, 0.25], [4, 60, 0.5], [4, 60, 1]]);
-});
-
 const GPU_TRACE = {
   nodes: [node("a", 64_000, 8), node("b", 64_000, 4), node("c", 32_000, 2)],
   pods: Array.from({ length: 60 }, (_, at) =>
@@ -151,21 +124,6 @@ Deno.test("with priorities, every pod that fits an empty node eventually ends", 
       assert.equal(result.completionSeconds.count, pods.length, `seed ${seed}, ${policy}`);
     }
   }
-});
-
-Deno.test("a pod counts once, also if its ReplicaSet and Deployment are in the manifests", () => {
-  const template = "template: {spec: {containers: [{name: c, image: i}]}}";
-  const of = (kind: string) => `ownerReferences: [{kind: ${kind}, name: web}]`;
-  const objects = [
-    `kind: Deployment\nmetadata: {name: web}\nspec: {replicas: 3, ${template}}`,
-    `kind: ReplicaSet\nmetadata: {name: web, ${
-      of("Deployment")
-    }}\nspec: {replicas: 2, ${template}}`,
-    `kind: Pod\nmetadata: {name: p, ${of("ReplicaSet")}}\nspec: {containers: [{name: c}]}`,
-  ];
-  const podsOfFirst = (count: number) =>
-    readManifests([{ name: "dump.yaml", text: objects.slice(0, count).join("\n---\n") }]).pods;
-  assert.deepEqual([1, 2, 3].map((count) => podsOfFirst(count).length), [3, 2, 1]);
 });
 
 Deno.test("preemption evicts the pod that started last, on a node and among nodes", () => {

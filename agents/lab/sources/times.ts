@@ -2,7 +2,7 @@
 import type { KubeObject } from "../../api/meta.ts";
 import { parseDuration } from "../../api/time.ts";
 import { ESTIMATE } from "../../kube_scheduler/policy/job_attributes.ts";
-import { DURATION } from "../../hollow/annotations.ts";
+import { annotatedRunMillis, DURATION } from "../../hollow/annotations.ts";
 
 /** Time since the start, e.g. 90s. Default: at the start. */
 export const ARRIVAL = "balsa.dev/arrival";
@@ -28,4 +28,11 @@ export function readTimes(
   const wrong = KEYS.find((_, at) => !((times[at] ?? 0) >= 0));
   if (wrong !== undefined) return { reason: `${wrong} of ${name} is not a time such as 90s` };
   return { arrivalMillis: times[0], durationMillis: times[1] };
+}
+
+/** @returns the time until a pod ends or reaches its deadline; null = it does neither */
+export function runMillisOf(pod: KubeObject): number | null {
+  const deadlineMillis = 1000 * Number(pod.spec?.activeDeadlineSeconds ?? Infinity);
+  const millis = Math.min(annotatedRunMillis(pod) ?? Infinity, deadlineMillis);
+  return millis < Infinity ? millis : null;
 }

@@ -54,7 +54,7 @@ Deno.test("a cycle and an unknown name are rejected; pods that never arrive are 
   assert.match(runWith(workload, "fifo").warnings!.join(), /1 pods never arrived/);
 });
 
-Deno.test("in manifests, an annotation names a pod or a Job that must end first", async () => {
+Deno.test("in manifests, an annotation names a pod that must end first", async () => {
   const podOf = (name: string, after: string) => ({
     metadata: { name, annotations: { "balsa.dev/duration": "10s", "balsa.dev/after": after } },
     spec: { containers: [{ name: "c", image: "x" }] },
@@ -62,16 +62,12 @@ Deno.test("in manifests, an annotation names a pod or a Job that must end first"
   const text = [
     { kind: "Node", metadata: { name: "n" }, status: { allocatable: { pods: "9" } } },
     { kind: "Pod", ...podOf("first", "") },
-    {
-      kind: "Job",
-      metadata: { name: "j" },
-      spec: { completions: 2, template: podOf("", "first") },
-    },
-    { kind: "Pod", ...podOf("last", "j") },
-  ].map((it) => JSON.stringify({ apiVersion: it.kind === "Job" ? "batch/v1" : "v1", ...it }));
+    { kind: "Pod", ...podOf("second", "first") },
+    { kind: "Pod", ...podOf("last", "second") },
+  ].map((it) => JSON.stringify({ apiVersion: "v1", ...it }));
   const files = [ownFile("graph.yaml", text.join("\n---\n"))];
   const { workload } = await loadWorkload({ kind: "manifests", files });
-  assert.deepEqual(startsOf(runWith(workload, "fifo")), [0, 10, 20, 30]);
+  assert.deepEqual(startsOf(runWith(workload, "fifo")), [0, 10, 20]);
 });
 
 Deno.test("own columns are labels of nodes and jobs, and equal pods still share a spec", async () => {

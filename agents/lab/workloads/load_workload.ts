@@ -222,7 +222,7 @@ async function workloadOf(client: ListingClient): Promise<Workload> {
   const all = pods.filter((pod) => !isFinished(pod)).map((pod) => {
     const { template: { spec }, group } = rowOf(pod, true);
     const name = `${pod.metadata.namespace}/${pod.metadata.name}`;
-    return { pod: { name, spec, arrivalMillis: 0, durationMillis: null }, group, wave: 0 };
+    return { pod: { name, spec, arrivalMillis: 0, durationMillis: null }, group };
   });
   const groups = all.some(({ group }) => group !== "") ? await read<PodGroup>(podGroups) : [];
   const policies = new Map(

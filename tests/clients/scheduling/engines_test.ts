@@ -1,5 +1,5 @@
 /**
- * Tests that `simulate`, `simulate --with-controllers` and `benchmark --time virtual` give the same
+ * Tests that `simulate` on a table, `simulate` with controllers and `benchmark --time virtual` give the same
  * results for the default scheduler, under the same names, if it has to choose among victims.
  */
 import assert from "node:assert/strict";
@@ -82,7 +82,7 @@ async function assertOneAnswer(directory: string, gpus: readonly number[], jobs:
     return readRows(join(directory, "tables/runs.csv"))[0];
   };
   const simulated = await simulate(...pods);
-  const controlled = await simulate(...manifests, "--with-controllers");
+  const controlled = await simulate(...manifests);
   const { code, runs: [{ metrics }], stderr } = await benchmark(
     directory,
     ...nodes,

@@ -13,7 +13,7 @@ import { formatRoughly } from "../../fork/duration.ts";
 import { counted, section } from "../../fork/format_report.ts";
 import { type Image, listingOf, nameOf, type Origin } from "../../cluster/image.ts";
 import type { Section, StartAdvice } from "../../fork/reports.ts";
-import { podsOf } from "../../workloads/traces/manifests.ts";
+import { templatePodOf } from "../../sources/template_pod.ts";
 import { controllerOf } from "../../fork/copy/copied_objects.ts";
 import { Futures, HORIZON_MILLIS } from "./futures.ts";
 import { boundMillisOf, History, uniform } from "../../fork/history.ts";
@@ -75,7 +75,7 @@ async function findPods(snapshot: ClusterSnapshot, target: StartTarget, nowMilli
     : own.filter(isActive);
   if (wanted.length > 0) return { kind: "Job", wanted, notes: [] };
   if (isFinishedJob(job)) throw badRequest(`Job ${key} has finished`);
-  const { metadata, spec } = createdPod(podsOf(job).pod, await snapshot.read(priorityClasses));
+  const { metadata, spec } = createdPod(templatePodOf(job), await snapshot.read(priorityClasses));
   const ownerReferences = [{ apiVersion: "batch/v1", kind: "Job", name: target.name, uid: key }];
   const imagined = {
     metadata: { ...metadata, uid: key, ownerReferences, creationTimestamp: formatTime(nowMillis) },

@@ -2,7 +2,7 @@
 import { type Lines, standardLines } from "../../../machine/standard_lines.ts";
 import { loadModel } from "../../simulation/model/load_model.ts";
 import { divertConsole } from "../../simulation/policies/divert_console.ts";
-import { type Experiment, loadEntry } from "../experiment_file.ts";
+import { type Experiment, loadPlainEntry } from "../experiment_file.ts";
 import { type ChooseNode, type EpisodeWorkload, runEpisode } from "./episode.ts";
 import { runQueueEpisode, type RunStep } from "./queue_episode.ts";
 import { type Action, EXPECTED, parseRequest, type Reset } from "./requests.ts";
@@ -23,7 +23,7 @@ export async function serveEnvironment(experiment: Experiment): Promise<0> {
   using _console = divertConsole();
   const workloads = new Map<string, EpisodeWorkload>();
   for (const entry of experiment.workloads) {
-    const sampling = await loadEntry(entry);
+    const sampling = await loadPlainEntry(entry);
     const loadedModel = sampling.model && await loadModel(sampling.model);
     workloads.set(entry.name, { ...sampling, loadedModel });
   }

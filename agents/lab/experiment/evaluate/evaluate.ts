@@ -12,7 +12,7 @@ import {
   defaultMetric,
   directionOf,
   type Experiment,
-  loadEntry,
+  loadPlainEntry,
   printNotes,
 } from "../experiment_file.ts";
 import {
@@ -115,7 +115,7 @@ async function loadWorkloads({ experiment, heldOut }: EvaluateOptions): Promise<
         `workload ${entry.name} has a demand, so its times have no meaning; set --metric to another one`,
       );
     }
-    const sampling = await loadEntry(entry, experiment.seeds);
+    const sampling = await loadPlainEntry(entry, experiment.seeds);
     printNotes({ ...sampling.trace, name: entry.name });
     const hasEnds = !entry.demand && sampling.trace.pods.some((it) => it.durationMillis !== null);
     if (hasEnds && FIGURES.some((it) => it.name === experiment.metric && it.improvesWithWaste)) {

@@ -15,13 +15,20 @@ import type { TimedObject } from "./timeline.ts";
  */
 const MAX_RETRIES = 10;
 
+/** A failed node gets its taint within this time. */
+const DETECTION_MILLIS = 120_000;
+
 export class FiniteWork {
   /** The parallelism of the given Jobs, by "namespace/name". */
   readonly #jobs = new Map<string, number>();
   /** The number of pods that each of them has created since any finite work was completed. */
   readonly #attempts = new Map<string, number>();
-  /** Uids of the pods that run, and will end. */
-  readonly #running = new Set<string>();
+  /** The pods that run, and will end, by uid. */
+  readonly #running = new Map<string, Pod>();
+  /** The time at which each node failed, by its name. */
+  readonly #failedMillis = new Map<string, number>();
+  /** The pods on failed nodes that will be evicted, by uid, with the latest time for that. */
+  readonly #evictionMillis = new Map<string, number>();
   #changedMillis: number;
 
   constructor(objects: readonly TimedObject[], startMillis: number) {
@@ -34,7 +41,24 @@ export class FiniteWork {
 
   /** The time of its last change; Infinity = some of it is running. */
   get lastMillis(): number {
-    return this.#running.size > 0 ? Infinity : this.#changedMillis;
+    return this.#running.size > 0 ? Infinity : Math.max(this.#changedMillis, this.dueMillis);
+  }
+
+  /** The time by which the pods of failed nodes are evicted; 0 = none will be. */
+  get dueMillis(): number {
+    return this.#evictionMillis.values().reduce((last, millis) => Math.max(last, millis), 0);
+  }
+
+  /** A pod on a failed node does not end, unless it is evicted. */
+  observeNode(name: string, hasFailed: boolean, nowMillis: number): void {
+    if (!hasFailed) {
+      this.#failedMillis.delete(name);
+      return;
+    }
+    this.#failedMillis.set(name, nowMillis);
+    for (const pod of this.#running.values()) {
+      if (pod.spec.nodeName === name) this.observe(pod, "update", nowMillis);
+    }
   }
 
   observe(pod: Pod, type: Change["type"], nowMillis: number): void {
@@ -48,8 +72,12 @@ export class FiniteWork {
     if (isFinite && isDone(pod)) this.#attempts.clear();
     // A deleted pod can stay forever on a node that has failed.
     const isDeleted = type === "delete" || pod.metadata.deletionTimestamp !== undefined;
-    if (isFinite && pod.spec.nodeName && !isDeleted && !isFinished(pod)) this.#running.add(uid);
-    else this.#running.delete(uid);
+    this.#running.delete(uid);
+    this.#evictionMillis.delete(uid);
+    if (!isFinite || !pod.spec.nodeName || isDeleted || isFinished(pod)) return;
+    const failedMillis = this.#failedMillis.get(pod.spec.nodeName);
+    if (failedMillis === undefined) this.#running.set(uid, pod);
+    else this.#evictionMillis.set(uid, failedMillis + DETECTION_MILLIS + toleratedMillisOf(pod));
   }
 
   #isFinite(pod: Pod): boolean {
@@ -65,6 +93,11 @@ export class FiniteWork {
     const attempts = Math.ceil((this.#attempts.get(job) ?? 0) / parallelism);
     return attempts - 1 <= MAX_RETRIES && restarts <= MAX_RETRIES;
   }
+}
+
+/** @returns the longest of its limited tolerations; one without a limit causes no eviction */
+function toleratedMillisOf({ spec }: Pod): number {
+  return 1000 * Math.max(0, ...(spec.tolerations ?? []).map((it) => it.tolerationSeconds ?? 0));
 }
 
 /** @returns "namespace/name" of the pod's Job; "" = it has none */

@@ -16,8 +16,12 @@ import { named, readManifestFiles } from "../../sources/files.ts";
 import type { ManifestObject } from "../../sources/object_names.ts";
 import { listAll } from "../../sources/list_all.ts";
 import { readCluster } from "../../sources/read_cluster.ts";
+import { templatePodOf } from "../../sources/template_pod.ts";
+import { DURATION } from "../../../hollow/annotations.ts";
+import { ESTIMATE } from "../../../kube_scheduler/policy/job_attributes.ts";
+import { needsCluster } from "../../workloads/traces/manifest_kinds.ts";
 import { objectsOf, toWorkload } from "../../workloads/traces/manifests.ts";
-import type { SkippedRow } from "../../workload.ts";
+import type { SimulatedPod, SkippedRow, Workload } from "../../workload.ts";
 import { isTaken, type TimedObject, toTimeline } from "./timeline.ts";
 
 /** The workload has the nodes, and pods that represent those of the objects. */
@@ -71,25 +75,50 @@ export function fromObjects(found: readonly ManifestObject[]): LoadedObjects {
     (object, reason, isExpected) =>
       void skipped.push({ ...placeOf.get(object)!, reason, ...isExpected && { isExpected } }),
   );
-  const { skipped: _skipped, ...workload } = toWorkload(
-    found.map((it) => ({ ...it, object: asOneJob(it.object) })),
-    true,
-  );
-  if (!found.some(({ object }) => hasDependencies(object))) return { workload, objects, skipped };
-  throw new StartupError(`no controller reads ${AFTER}; remove it, or omit --with-controllers`);
+  const [problem] = found.flatMap(({ object }) => annotationProblemOf(object) ?? []);
+  if (problem !== undefined) throw new StartupError(problem);
+  return { workload: representativeWorkload(found, objects), objects, skipped };
 }
 
-function hasDependencies(object: KubeObject): boolean {
-  const { metadata, spec } = asOneJob(object);
-  return (spec?.template?.metadata ?? metadata)?.annotations?.[AFTER] !== undefined;
+/** @returns why a cluster would ignore an annotation of an object; null = it would not */
+function annotationProblemOf(object: KubeObject): string | null {
+  const { kind, metadata } = object;
+  const pod = podOf(object);
+  if (pod === null) return null;
+  const own = kind === "Pod" ? {} : metadata.annotations ?? {};
+  if (AFTER in { ...own, ...pod.metadata.annotations }) {
+    return `no controller reads ${AFTER} of ${kind} ${metadata.name}; remove it, or simulate only plain Pods`;
+  }
+  const misplaced = [DURATION, ESTIMATE].find((key) => key in own);
+  if (misplaced === undefined) return null;
+  return `${misplaced} on ${kind} ${metadata.name} would have no effect; set it in the pod template`;
 }
 
-/** One run of a CronJob represents all of them. */
-function asOneJob(object: KubeObject): KubeObject {
+/** @returns the object, or the pod of its template; null = it has none */
+function podOf(object: KubeObject): KubeObject | null {
   const { metadata, spec } = object;
-  return builtInKindOf(object) === "CronJob"
-    ? { kind: "Job", metadata, spec: spec?.jobTemplate?.spec }
-    : object;
+  if (builtInKindOf(object) === "Pod") return object;
+  const owner = { metadata, spec: spec?.jobTemplate?.spec ?? spec };
+  return needsCluster(object) && owner.spec?.template ? templatePodOf(owner) : null;
+}
+
+/** The pods are not run: policies and meters read from them which requests are typical. */
+function representativeWorkload(
+  found: readonly ManifestObject[],
+  timeline: readonly TimedObject[],
+): Workload {
+  const inputs = found.filter(({ object }) => builtInKindOf(object) === "Node");
+  const { skipped, ...workload } = toWorkload(inputs, true);
+  checkSkipped(skipped);
+  const pods = timeline.flatMap(({ object }) => {
+    const pod = podOf(object);
+    if (pod === null) return [];
+    const { replicas, completions, parallelism } = object.spec?.jobTemplate?.spec ?? object.spec ?? {};
+    const count = Math.max(0, replicas ?? completions ?? parallelism ?? 1);
+    const own = toWorkload([{ object: pod, file: "", line: 0 }], true).pods;
+    return own.flatMap((it) => Array<SimulatedPod>(count).fill(it));
+  });
+  return { ...workload, pods };
 }
 
 /** Lists all relevant objects of a cluster. */

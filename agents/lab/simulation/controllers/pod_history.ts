@@ -8,7 +8,7 @@ import type { Job, Pod } from "../../../api/types.ts";
 import { encodeSpec, isFinished } from "../../../kube_scheduler/encode.ts";
 import { gpuDemandIn } from "../../../../scheduler/mod.ts";
 import { type JobResult, jobResultOf } from "../analysis/job_results.ts";
-import { runMillisOf } from "../../workloads/traces/need_of_controllers.ts";
+import { runMillisOf } from "../../sources/times.ts";
 
 /** The part of a history that a replacement continues. NaN = it has not happened. */
 interface Times {

@@ -259,6 +259,32 @@ Deno.test("the replacement of a pod on a failed node continues its job", async (
   assert.equal(Math.round(60 * lostCpuHours), 100);
 });
 
+Deno.test("a run ends if a pod tolerates its failed node forever, and waits for a later eviction", async () => {
+  const tolerating = (tolerationSeconds?: number) =>
+    job({}, "2h", { tolerations: [{ operator: "Exists", effect: "NoExecute", tolerationSeconds }] });
+  const cronJob = {
+    apiVersion: "batch/v1",
+    kind: "CronJob",
+    metadata: { name: "daily" },
+    spec: { schedule: "0 12 * * *", jobTemplate: { spec: job({}, "1m").spec } },
+  };
+  const stuck = await run([...FAILING, tolerating(), cronJob], null);
+  assert.deepEqual([stuck.jobs!.ended, stuck.jobs!.unfinished], [1, 1]);
+  const late = await run([...FAILING, tolerating(3 * 3600)], null);
+  assert.deepEqual([late.jobs!.ended, late.jobs!.unfinished], [1, undefined]);
+});
+
+Deno.test("annotations that a cluster would ignore are rejected", () => {
+  const annotated = (key: string) => ({
+    ...job({}, "1m"),
+    metadata: { name: "j", annotations: { [`balsa.dev/${key}`]: "1m" } },
+  });
+  const load = (key: string) => fromObjects([{ object: annotated(key), file: "test", line: 1 }]);
+  assert.equal(load("arrival").objects[0].atMillis, 60_000);
+  assert.throws(() => load("duration"), /duration on Job j would have no effect/);
+  assert.throws(() => load("after"), /no controller reads balsa.dev\/after of Job j/);
+});
+
 const bare = { apiVersion: "v1", kind: "Pod", ...template("2h") };
 const suspended = { ...job({ suspend: true }, "2h"), metadata: { name: "job", ...times("1h") } };
 

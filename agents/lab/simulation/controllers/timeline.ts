@@ -12,7 +12,7 @@ import { isFinished as isFinishedJob } from "../../../controller_manager/batch/j
 import { isFinished } from "../../../kube_scheduler/encode.ts";
 import type { Job, Pod } from "../../../api/types.ts";
 import { builtInKindOf } from "../../sources/built_in_kind.ts";
-import { needOfControllers } from "../../workloads/traces/need_of_controllers.ts";
+import { operatorProblemOf } from "../../workloads/traces/manifest_kinds.ts";
 import { readTimes } from "../../sources/times.ts";
 
 /** An object to apply: it is created, or updated if it exists. */
@@ -70,11 +70,11 @@ export function toTimeline(
   for (const object of objects) {
     const { kind } = object;
     if (builtInKindOf(object) === "Node" || isRecreated(object) || isOver(object)) continue;
-    if (builtInKindOf(object) === "" && needOfControllers(object) !== "") {
+    if (operatorProblemOf(object) !== "") {
       const isInDump = objects.some((it) =>
         it.metadata?.ownerReferences?.some((owner) => owner.kind === kind)
       );
-      skip(object, `${kind} ${object.metadata?.name} ${needOfControllers(object)}`, isInDump);
+      skip(object, operatorProblemOf(object), isInDump);
     } else if (!TAKEN.has(kind ?? "")) {
       skip(
         object,

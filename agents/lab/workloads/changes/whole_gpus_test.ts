@@ -6,17 +6,16 @@ import { loadWorkload } from "../load_workload.ts";
 import { POLICIES } from "../../simulation/policies/policies.ts";
 import { run, type RunResult, typicalPodsIn } from "../../simulation/run.ts";
 
-const JOB = `apiVersion: batch/v1
-kind: Job
-metadata: {name: train, namespace: ml}
+const PODS = Array.from({ length: 8 }, (_, at) => `---
+apiVersion: v1
+kind: Pod
+metadata:
+  name: train-${at}
+  namespace: ml
+  annotations: {balsa.dev/duration: 1h, balsa.dev/estimate: 2h}
 spec:
-  parallelism: 8
-  template:
-    metadata: {annotations: {balsa.dev/duration: 1h, balsa.dev/estimate: 2h}}
-    spec:
-      restartPolicy: Never
-      containers: [{name: c, image: i, resources: {requests: {nvidia.com/gpu: 1}}}]
-`;
+  containers: [{name: c, image: i, resources: {requests: {nvidia.com/gpu: 1}}}]
+`).join("");
 
 const nodesWith = (gpus: number) =>
   [0, 1].map((at) => `---
@@ -45,18 +44,18 @@ async function pack(manifests: string, table?: string): Promise<RunResult> {
 
 Deno.test("GPUs of device plugins are packed and measured, also on the nodes of a table", async () => {
   const table = "sn,cpu_milli,memory_mib,gpu,model\nn0,8000,8192,8,T4\nn1,8000,8192,8,T4\n";
-  for (const result of [await pack(JOB + nodesWith(8)), await pack(JOB, table)]) {
+  for (const result of [await pack(PODS + nodesWith(8)), await pack(PODS, table)]) {
     assert.deepEqual(result.placements, Array(8).fill("n0"));
     assert.equal(metricsOf(result).gpu_allocated_percent, 50);
   }
 });
 
-Deno.test("the limits of a template are the requests of its pods", async () => {
-  const result = await pack(JOB.replace("requests:", "limits:") + nodesWith(8));
+Deno.test("the limits of a pod are its requests", async () => {
+  const result = await pack(PODS.replaceAll("requests:", "limits:") + nodesWith(8));
   assert.equal(metricsOf(result).gpu_allocated_percent, 50);
 });
 
 Deno.test("a large number of time slices stays a plain resource", async () => {
-  const result = await pack(JOB + nodesWith(1000));
+  const result = await pack(PODS + nodesWith(1000));
   assert.deepEqual([result.unschedulable, metricsOf(result).gpu_allocated_percent], [0, undefined]);
 });

@@ -40,24 +40,17 @@ export class ManifestSurroundings {
     return [...this.#unsupported.values()];
   }
 
-  /** @param source the pod itself, or the controller with its template */
-  of(pod: Pod, source: KubeObject): typeof NO_SURROUNDINGS {
+  of(pod: Pod): typeof NO_SURROUNDINGS {
     const { needs } = resolveVolumes(pod, this.#volumes);
     const isBound = needs.rejection === "";
-    if (!isBound || source.spec?.volumeClaimTemplates?.length) {
+    if (!isBound) {
       const remedy = ", or their bound claims and volumes in the files (kubectl get pvc,pv -A)";
       this.#report("the volumes of pods with an unbound or missing claim", pod, remedy);
     }
     if (pod.spec.resourceClaims?.length) this.#report("ResourceClaims", pod);
-    const isOwn = source.kind === "Pod";
-    // The ReplicaSet of a Deployment selects the same pods.
-    const kind = source.kind === "Deployment" ? "ReplicaSet" : source.kind!;
-    const owner = { apiVersion: source.apiVersion!, kind, name: "", uid: "", controller: true };
-    const owned = isOwn ? pod : { ...pod, metadata: { ...pod.metadata, ownerReferences: [owner] } };
-    const defaultSpreadSelector = defaultSelector(owned, {
+    const defaultSpreadSelector = defaultSelector(pod, {
       services: (namespace) => (this.#services.get(namespace) ?? []) as Selecting[],
-      controller: (kind, { namespace, name }) =>
-        (isOwn ? this.#find(kind, name, namespace) : source) as Selecting | undefined,
+      controller: () => undefined,
     });
     return { ...NO_SURROUNDINGS, defaultSpreadSelector, volumes: isBound ? needs : NO_VOLUMES };
   }

@@ -1,10 +1,8 @@
-/**
- * Kubernetes objects as a workload: nodes, pods, and the pods that controllers would make.
- */
+/** Nodes and plain Pods as a workload. The pods of controllers come from a simulated cluster. */
 import type { KubeObject } from "../../../api/meta.ts";
 import { pods as podResource, resources } from "../../../api/resources.ts";
 import { checkAs } from "../../../api/schema/strict.ts";
-import type { Deployment, Node, Pod, PodGroup } from "../../../api/types.ts";
+import type { Node, Pod, PodGroup } from "../../../api/types.ts";
 import { objectsIn } from "../../../api/text/manifest_objects.ts";
 import { encodeGroup, encodeNode, encodeSpec, isFinished } from "../../../kube_scheduler/encode.ts";
 import { ESTIMATE, estimateMillisOf } from "../../../kube_scheduler/policy/job_attributes.ts";
@@ -16,30 +14,11 @@ import { identityOf, type ManifestObject, withDistinctNames } from "../../source
 import { AFTER, parseAfter } from "../dependencies.ts";
 import type { NodeChange, SkippedRow, Workload } from "../../workload.ts";
 import { ManifestSurroundings, SURROUNDING_KINDS } from "./manifest_surroundings.ts";
-import { needOfControllers, runMillisOf } from "./need_of_controllers.ts";
+import { NeedsCluster, needsCluster, operatorProblemOf } from "./manifest_kinds.ts";
 import { type GroupedPod, withGangs } from "./pod_groups.ts";
 import { PriorityClasses } from "./priority_classes.ts";
-import { ARRIVAL, readTimes } from "../../sources/times.ts";
+import { ARRIVAL, readTimes, runMillisOf } from "../../sources/times.ts";
 import type { ManifestFile } from "../../sources/files.ts";
-
-/** The fields of a controller that determine the number of its pods. */
-interface Replicated extends KubeObject {
-  readonly spec?: {
-    readonly replicas?: number;
-    readonly parallelism?: number;
-    readonly completions?: number;
-    readonly suspend?: boolean;
-    readonly template?: Deployment["spec"]["template"];
-  };
-}
-
-const CONTROLLERS: ReadonlySet<string> = new Set([
-  "Deployment",
-  "ReplicaSet",
-  "ReplicationController",
-  "StatefulSet",
-  "Job",
-]);
 
 const POD_ANNOTATIONS = [
   ...[AFTER, ARRIVAL, DURATION, ESTIMATE],
@@ -84,16 +63,23 @@ function unknownAnnotations({ kind, metadata, spec }: KubeObject): string[] {
     .map((key) => `unknown annotation ${key}; pods can have ${POD_ANNOTATIONS.join(", ")}`);
 }
 
-/** @returns nodes, pods by arrival, and skipped objects */
+/**
+ * @returns nodes, pods by arrival, and skipped objects
+ * Errors: throws NeedsCluster, StartupError.
+ */
 export function readManifests(
   files: readonly ManifestFile[],
 ): Workload & { readonly skipped: readonly SkippedRow[] } {
   const skipped: SkippedRow[] = [];
-  const read = toWorkload(objectsOf(files, (row) => skipped.push(row)));
+  const objects = objectsOf(files, (row) => skipped.push(row));
+  const active = objects.find(({ object }) => needsCluster(object));
+  if (active !== undefined) throw new NeedsCluster(active.object);
+  const read = toWorkload(objects);
   return { ...read, skipped: [...skipped, ...read.skipped] };
 }
 
 /**
+ * @param objects none of them needs a cluster
  * @param hasControllers true if a cluster gets the objects, so that all of them apply
  * @returns as `readManifests`
  * Errors: throws StartupError.
@@ -108,34 +94,23 @@ export function toWorkload(
   const groups = new Map<string, GroupPolicy>();
   const skipped: SkippedRow[] = [];
   const specs = new SpecPool();
-  const owners = ownersIn(objects);
   const classes = new PriorityClasses(objects.map(({ object }) => object));
   const surroundings = new ManifestSurroundings(objects.map(({ object }) => object));
   for (const { object, file, line } of objects) {
-    const specOf = (pod: Pod) => specs.share(encodeSpec(pod, surroundings.of(pod, object)));
+    const specOf = (pod: Pod) => specs.share(encodeSpec(pod, surroundings.of(pod)));
     const skip = (reason: string) => skipped.push({ file, line, reason });
     const omit = (reason: string) => skipped.push({ file, line, reason, isExpected: true });
-    const { namespace, name } = object.metadata ?? {};
-    // A dump of a cluster also has the pods or the ReplicaSets, which count instead.
-    if (
-      !["Node", "Pod", "PodGroup"].includes(object.kind ?? "") &&
-      owners.has(placeOf(namespace, object.kind, name))
-    ) continue;
-    const need = hasControllers ? "" : needOfControllers(object);
-    if (need !== "") skip(`${object.kind} ${name} ${need}`);
+    const { name } = object.metadata ?? {};
+    const problem = operatorProblemOf(object);
+    if (problem !== "") skip(problem);
     else if (object.kind && builtInKindOf(object) === "") {
       omit(`a ${object.kind} of ${object.apiVersion} has no part in scheduling`);
     } else if (object.kind === "Pod" && isFinished(object as Pod)) omit(`${name} has finished`);
-    else if (object.kind === "Job" && object.spec?.suspend) omit(`Job ${name} is suspended`);
     else if (object.kind === "Node") addNode(object as Node, { nodes, nodeChanges, skip });
-    else if (object.kind === "Pod") addPods(pods, classes.admit(object as Pod), ONE, specOf, skip);
+    else if (object.kind === "Pod") addPod(pods, classes.admit(object as Pod), specOf, skip);
     else if (object.kind === "PodGroup") {
       const { namespace = "default", name } = object.metadata;
       groups.set(`${namespace}/${name}`, encodeGroup(object as PodGroup));
-    } else if (isController(object.kind)) {
-      const { pod, ...copies } = podsOf(object as Replicated);
-      // The template of an earlier ReplicaSet can name classes and claims that are gone.
-      if (copies.count > 0) addPods(pods, classes.admit(pod), copies, specOf, skip);
     } else if (!["PriorityClass", ...SURROUNDING_KINDS].includes(object.kind ?? "")) {
       if (object.kind) omit(`a ${object.kind} has no part in scheduling`);
       else skip("the document has no kind");
@@ -145,15 +120,12 @@ export function toWorkload(
   nodeChanges.sort((a, b) => a.atMillis - b.atMillis);
   const ganged = withGangs(withQualifiedNames(pods), (group) => groups.get(group));
   const problems = [
-    ...misplacedAnnotations(objects),
-    ...hasControllers ? [] : [
-      ...classes.problems,
-      ...ganged.problems,
-      ...surroundings.problems,
-      ...repeatedWorkloads(objects),
-    ],
+    ...classes.problems,
+    ...ganged.problems,
+    ...surroundings.problems,
+    ...repeatedPods(objects),
   ];
-  if (problems.length > 0) throw new StartupError(problems.join("\n"));
+  if (!hasControllers && problems.length > 0) throw new StartupError(problems.join("\n"));
   const assumptions = hasControllers ? [] : ganged.assumptions;
   return {
     nodes,
@@ -165,43 +137,15 @@ export function toWorkload(
 }
 
 /** Finds objects that arrive twice, which a cluster would take for an update. */
-function repeatedWorkloads(objects: readonly ManifestObject[]): string[] {
-  const workloads = objects.map(({ object }) => object).filter(({ kind }) =>
-    kind === "Pod" || isController(kind)
-  );
-  const [first] = Map.groupBy(workloads, identityOf).values().find(({ length }) => length > 1) ??
+function repeatedPods(objects: readonly ManifestObject[]): string[] {
+  const pods = objects.map(({ object }) => object).filter(({ kind }) => kind === "Pod");
+  const [first] = Map.groupBy(pods, identityOf).values().find(({ length }) => length > 1) ??
     [];
   if (first === undefined) return [];
   return [
     `objects that arrive twice, such as ${first.kind} ${first.metadata.name}, add pods with the same ` +
     "names; rename them, or set --with-controllers to update them",
   ];
-}
-
-/** Finds annotations that only pods can have. */
-function misplacedAnnotations(objects: readonly ManifestObject[]): string[] {
-  const controllers = objects.map(({ object }) => object).filter((it) =>
-    isController(builtInKindOf(it))
-  );
-  return [DURATION, ESTIMATE, AFTER].flatMap((key) =>
-    controllers.filter(({ metadata }) => metadata.annotations?.[key] !== undefined).slice(0, 1)
-      .map(({ kind, metadata }) =>
-        `${key} on ${kind} ${metadata.name} would have no effect; set it in the pod template`
-      )
-  );
-}
-
-/** The places of the owners of all pods and controllers. */
-function ownersIn(objects: readonly ManifestObject[]): ReadonlySet<string> {
-  return new Set(objects.flatMap(({ object }) => {
-    const [kind, { metadata }] = [builtInKindOf(object), object];
-    const owners = kind === "Pod" || isController(kind) ? metadata.ownerReferences ?? [] : [];
-    return owners.map((owner) => placeOf(metadata.namespace, owner.kind, owner.name));
-  }));
-}
-
-function placeOf(namespace = "default", kind = "", name = ""): string {
-  return `${namespace}/${kind}/${name}`;
 }
 
 /** Adds a node that exists from the start, or is added and removed. */
@@ -226,47 +170,9 @@ function addNode(
   }
 }
 
-/** True if a kind creates pods. */
-export function isController(kind: string | undefined): boolean {
-  return CONTROLLERS.has(kind ?? "");
-}
-
-interface Copies {
-  readonly count: number;
-  /** Number of concurrent pods; each further one is created when another has ended. */
-  readonly atOnce: number;
-}
-
-const ONE: Copies = { count: 1, atOnce: 1 };
-
-/** The pods that a controller creates. */
-export function podsOf(
-  { kind, metadata, spec = {} }: Replicated,
-): Copies & { readonly pod: Pod } {
-  const { replicas, parallelism, completions, template } = spec;
-  const arrival = metadata.annotations?.[ARRIVAL];
-  const annotations = { ...template?.metadata?.annotations, ...arrival && { [ARRIVAL]: arrival } };
-  const pod = {
-    kind: "Pod",
-    metadata: {
-      ...template?.metadata,
-      name: metadata.name,
-      namespace: metadata.namespace,
-      annotations,
-    },
-    spec: template?.spec ?? { containers: [] },
-  };
-  return {
-    count: replicas ?? completions ?? parallelism ?? 1,
-    atOnce: kind === "Job" ? parallelism ?? 1 : Infinity,
-    pod: pod as Pod,
-  };
-}
-
-function addPods(
+function addPod(
   pods: GroupedPod[],
   pod: Pod,
-  { count, atOnce }: Copies,
   specOf: (pod: Pod) => PodSpecRow,
   skip: (reason: string) => void,
 ): void {
@@ -281,26 +187,19 @@ function addPods(
   podResource.rules.setDefaults?.(created);
   const spec = specOf(created);
   const estimateMillis = estimateMillisOf(pod);
-  const isWaitedFor = durationMillis !== null && atOnce >= 1;
-  // A pod that never ends leaves no place for the next.
-  const length = isWaitedFor ? count : Math.min(count, atOnce);
   const groupName = pod.spec.schedulingGroup?.podGroupName;
   const group = groupName ? `${namespace}/${groupName}` : "";
-  const annotated = parseAfter(String(pod.metadata.annotations?.[AFTER] ?? ""));
-  for (let at = 0; at < length; at++) {
-    const after = isWaitedFor && at >= atOnce ? [`${name}-${at - atOnce}`] : annotated;
-    const copy = {
-      name: count === 1 ? name : `${name}-${at}`,
-      ...(count > 1 && { controller: name }),
-      ...(after && { after }),
-      spec,
-      arrivalMillis: arrivalMillis ?? 0,
-      durationMillis,
-      ...(estimateMillis !== (durationMillis ?? Infinity) && { estimateMillis }),
-      tenant: namespace,
-    };
-    pods.push({ pod: copy, group, wave: isWaitedFor ? Math.floor(at / atOnce) : 0 });
-  }
+  const after = parseAfter(String(pod.metadata.annotations?.[AFTER] ?? ""));
+  const simulated = {
+    name,
+    ...(after && { after }),
+    spec,
+    arrivalMillis: arrivalMillis ?? 0,
+    durationMillis,
+    ...(estimateMillis !== (durationMillis ?? Infinity) && { estimateMillis }),
+    tenant: namespace,
+  };
+  pods.push({ pod: simulated, group });
 }
 
 /**
@@ -309,17 +208,14 @@ function addPods(
  */
 function withQualifiedNames(pods: readonly GroupedPod[]): readonly GroupedPod[] {
   const namespaces = new Map<string, Set<string>>();
-  for (const { pod: { name, controller = name, spec } } of pods) {
-    for (const it of [name, controller]) {
-      namespaces.set(it, (namespaces.get(it) ?? new Set<string>()).add(spec.namespace));
-    }
+  for (const { pod: { name, spec } } of pods) {
+    namespaces.set(name, (namespaces.get(name) ?? new Set<string>()).add(spec.namespace));
   }
   return pods.map(({ pod, ...rest }) => {
-    const { name, controller, after, spec: { namespace } } = pod;
+    const { name, after, spec: { namespace } } = pod;
     const qualified = (it: string) => namespaces.get(it)?.size! > 1 ? `${namespace}/${it}` : it;
     const names = {
       name: qualified(name),
-      ...controller && { controller: qualified(controller) },
       ...after && { after: after.map(qualified) },
     };
     return { ...rest, pod: { ...pod, ...names } };

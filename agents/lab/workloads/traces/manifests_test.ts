@@ -9,17 +9,6 @@ const read = (...objects: string[]) =>
 const objectOf = (version: string, kind: string, metadata: string, rest: string) =>
   `apiVersion: ${version}\nkind: ${kind}\nmetadata: {${metadata}}\n${rest}`;
 const CONTAINERS = "containers: [{name: c, image: x}]";
-const TEMPLATE = `template: {metadata: {labels: {app: a}}, spec: {${CONTAINERS}}}`;
-
-Deno.test("a Job's own arrival applies, and its own duration is rejected", () => {
-  const jobWith = (annotation: string) =>
-    objectOf("batch/v1", "Job", `name: late, annotations: {${annotation}}`, `spec: {${TEMPLATE}}`);
-  assert.equal(read(jobWith("balsa.dev/arrival: 20m")).pods[0].arrivalMillis, 1_200_000);
-  assert.throws(
-    () => read(jobWith("balsa.dev/duration: 1m")),
-    /duration on Job late would have no/,
-  );
-});
 
 Deno.test("a mistyped field or annotation is named, except in a dump", () => {
   const reasonOf = (metadata: string, fields = "") =>
@@ -41,12 +30,8 @@ Deno.test("pods are spread and follow bound volumes; other claims are rejected",
     );
   const terms = "[{matchExpressions: [{key: rack, operator: In, values: [b]}]}]";
   const { pods: [web, db], skipped } = read(
-    objectOf(
-      "apps/v1",
-      "Deployment",
-      "name: web",
-      `spec: {selector: {matchLabels: {app: a}}, ${TEMPLATE}}`,
-    ),
+    objectOf("v1", "Pod", "name: web, labels: {app: a}", `spec: {${CONTAINERS}}`),
+    objectOf("v1", "Service", "name: web", "spec: {selector: {app: a}}"),
     ...[podOf("db"), `${podOf("done")}\nstatus: {phase: Succeeded}`],
     objectOf("v1", "PersistentVolumeClaim", "name: db", "spec: {volumeName: disk}"),
     objectOf(
@@ -62,21 +47,17 @@ Deno.test("pods are spread and follow bound volumes; other claims are rejected",
   assert.deepEqual(skipped.map(({ reason }) => reason), ["done has finished"]);
 });
 
-Deno.test("repeated Namespaces, overlapping dumps and ReplicaSets without pods are no errors", () => {
+Deno.test("repeated Namespaces and overlapping dumps are no errors", () => {
   const namespace = objectOf("v1", "Namespace", "name: a", "");
   const pod = objectOf("v1", "Pod", "name: p, uid: u", `spec: {${CONTAINERS}}`);
-  const gone = "priorityClassName: x, volumes: [{name: v, persistentVolumeClaim: {claimName: x}}]";
-  const spec = `spec: {replicas: 0, template: {spec: {${CONTAINERS}, ${gone}}}}`;
-  const earlier = objectOf("apps/v1", "ReplicaSet", "name: r", spec);
-  const { pods, skipped } = read(namespace, pod, namespace, pod, earlier);
+  const { pods, skipped } = read(namespace, pod, namespace, pod);
   assert.equal(pods.length, 1);
   checkSkipped(skipped);
-  assert.throws(() => checkSkipped(read(earlier, earlier).skipped), /ReplicaSet r is replaced/);
 });
 
 Deno.test("generateName gives each object its own name, which is the same in each run", () => {
   const node = objectOf("v1", "Node", "generateName: fake-", "");
-  const job = objectOf("batch/v1", "Job", "generateName: job-", `spec: {${TEMPLATE}}`);
+  const job = objectOf("v1", "Pod", "generateName: job-", `spec: {${CONTAINERS}}`);
   const [first, second] = [1, 2].map(() => {
     const { nodes, pods } = read(node, node, job, job);
     return [...nodes, ...pods].map(({ name }) => name);
@@ -87,13 +68,13 @@ Deno.test("generateName gives each object its own name, which is the same in eac
 
 Deno.test("objects and rows of nodes with the same name are reported", async () => {
   const jobOf = (more = "") =>
-    objectOf("batch/v1", "Job", `name: a, ${more}`, `spec: {${TEMPLATE}}`);
+    objectOf("v1", "Pod", `name: a, ${more}`, `spec: {${CONTAINERS}}`);
   const { pods, skipped } = read(jobOf(), jobOf("namespace: default"), jobOf("namespace: other"));
   assert.deepEqual([pods.length, skipped.map(({ line }) => line)], [2, [1]]);
-  assert.match(skipped[0].reason, /^Job a is replaced by line 5/);
+  assert.match(skipped[0].reason, /^Pod a is replaced by line 5/);
   assert.throws(
     () => read(jobOf(), jobOf("annotations: {balsa.dev/arrival: 1m}")),
-    /arrive twice, such as Job a/,
+    /arrive twice, such as Pod a/,
   );
 
   const directory = Deno.makeTempDirSync();

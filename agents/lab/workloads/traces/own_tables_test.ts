@@ -171,6 +171,7 @@ Deno.test("a column that resembles an absent one is rejected by its name", async
     ...{ gpu_count: "gpus", ngpus: "gpus", gpu_type: "gpu_spec", memory_gb: "memory_mib" },
     ...{ walltime: "estimate", num_nodes: "pods", prio: "priority" },
     ...{ max_runtime: "estimate", deps: "after", gang_id: "gang", preemptible: "spot" },
+    user: "tenant",
   };
   for (const [name, known] of Object.entries(cases)) {
     await assert.rejects(
@@ -187,7 +188,7 @@ Deno.test("a column that resembles an absent one is rejected by its name", async
     loadWorkload({ kind: "tables", nodes, pods: pathOf("pods.csv", `${POD}\np,1,1,0,0`) }),
     /column gpu_count is unknown.* rename it to gpu,/,
   );
-  const healthy = "deadline,model,member,gpu_memory,score,program,test_set,user";
+  const healthy = "deadline,model,member,gpu_memory,score,program,test_set,user_notes";
   assert.equal((await load(`arrival,duration,gpus,${healthy}`, "0,1,1")).pods.length, 1);
 });
 

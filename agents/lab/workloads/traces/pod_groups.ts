@@ -6,8 +6,6 @@ export interface GroupedPod {
   readonly pod: SimulatedPod;
   /** "namespace/name" of its PodGroup; "" = none. */
   readonly group: string;
-  /** The number of its Job's pods that end one after the other before it is created. */
-  readonly wave: number;
 }
 
 /**
@@ -20,8 +18,7 @@ export function withGangs(
 ): { readonly pods: SimulatedPod[]; readonly assumptions: string[]; readonly problems: string[] } {
   const [notes, problems] = [new Set<string>(), new Set<string>()];
   const sizes = new Map<string, number>();
-  const gangOf = ({ group, wave }: GroupedPod) =>
-    group.replace(/^default\//, "") + (wave === 0 ? "" : `#${wave + 1}`);
+  const gangOf = ({ group }: GroupedPod) => group.replace(/^default\//, "");
   for (const it of all) if (it.group) sizes.set(gangOf(it), (sizes.get(gangOf(it)) ?? 0) + 1);
   const pods = all.map((it) => {
     const { pod, group } = it;

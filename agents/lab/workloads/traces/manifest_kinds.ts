@@ -1,0 +1,52 @@
+/** PURE. Classifies the objects of manifests by what a simulation needs for them. */
+import type { KubeObject } from "../../../api/meta.ts";
+import { StartupError } from "../../../machine/startup_error.ts";
+import { builtInKindOf } from "../../sources/built_in_kind.ts";
+
+/** Kinds that create pods, change their requests, or limit their number or their evictions. */
+const ACTIVE_KINDS: ReadonlySet<string> = new Set([
+  "CronJob",
+  "DaemonSet",
+  "Deployment",
+  "HorizontalPodAutoscaler",
+  "Job",
+  "LimitRange",
+  "PodDisruptionBudget",
+  "ReplicaSet",
+  "ReplicationController",
+  "ResourceQuota",
+  "RuntimeClass",
+  "StatefulSet",
+]);
+
+/** Manifests that have an effect only in a cluster were read as plain pods. */
+export class NeedsCluster extends StartupError {
+  /** The first object that needs it, such as `Job train`. */
+  readonly object: string;
+
+  constructor({ kind, metadata }: KubeObject) {
+    const object = `${kind} ${metadata.name}`;
+    super(
+      `${object} needs a cluster with controllers, which only balsa simulate and ` +
+        "balsa experiment run start; use plain Pods, or a table of jobs",
+    );
+    this.object = object;
+  }
+}
+
+export function needsCluster(object: KubeObject): boolean {
+  return ACTIVE_KINDS.has(builtInKindOf(object));
+}
+
+/** @returns why an object of a custom kind can't be simulated; "" = it creates no pods */
+export function operatorProblemOf(object: KubeObject): string {
+  if (builtInKindOf(object) !== "" || !hasContainers(object.spec)) return "";
+  return `${object.kind} ${object.metadata?.name} creates pods through an operator, which no ` +
+    "simulation runs; replace it with a Job";
+}
+
+function hasContainers(value: unknown): boolean {
+  if (typeof value !== "object" || value === null) return false;
+  return Array.isArray((value as KubeObject).containers) ||
+    Object.values(value).some(hasContainers);
+}
