@@ -1,4 +1,5 @@
 /** Flags of every command that serves the API. Source: kube-apiserver's flags (v1.36) for names. */
+import type { ObjectCheck } from "../apiserver/admission/object_check.ts";
 import {
   type FlagSections,
   flagsOf,
@@ -130,6 +131,7 @@ export interface SecurityConfig {
   readonly admissionFile: string | null;
   /** Containers that run as programs of this machine. */
   readonly localPrograms?: readonly LocalProgram[];
+  readonly objectCheck?: ObjectCheck;
   /** Public keys that verify service account tokens, in addition to the signing key. */
   readonly tokenKeyFiles: readonly string[];
   /** `iss` of service account tokens; an OpenID Connect provider must not use them. */

@@ -94,6 +94,7 @@ export const HOLLOW_FLAGS = {
   "hollow-group": [repeatable(group), "", "additional simulated nodes of another shape, e.g. gpu:nodes=2,cpu=64,nvidia.com/gpu=8,taint=gpu=true:NoSchedule; repeatable", "hollowGroups"],
   "hollow-stages": [repeatable(path), "", "YAML file of KWOK objects that control simulated nodes and their pods: Stage, ResourceUsage, ClusterResourceUsage; repeatable"],
   "hollow-kwok": [boolean, "true", "also simulate Nodes with the annotation kwok.x-k8s.io/node=fake, and apply KWOK objects of the API; false = leave them to KWOK's controller"],
+  "manage-all-nodes": [boolean, "false", "as in KWOK, also simulate Nodes without that annotation, except those of real kubelets"],
   "hollow-event-nodes": [optional(count), "", "number of simulated nodes that record the Events Pulled, Created and Started; 0 = none, which saves three writes per container (default: all)"],
 } as const satisfies FlagTable;
 
@@ -112,7 +113,7 @@ function shapeOf(
 /** Simulated nodes; `nodes` is null if no flag sets the number. */
 export type HollowNodesConfig =
   & Omit<HollowShape, "nodes">
-  & Pick<HollowConfig, "groups" | "eventNodes" | "replacesKwok">
+  & Pick<HollowConfig, "groups" | "eventNodes" | "replacesKwok" | "managesAllNodes">
   & {
     readonly nodes: number | null;
     /** Paths of files with Stage objects. */
@@ -124,11 +125,22 @@ export function hollowOf(flags: TableValues<typeof HOLLOW_FLAGS>): HollowNodesCo
   const nodes = hollowNodes ?? (groups.length > 0 ? 0 : null);
   const shape = shapeOf(HOLLOW_DEFAULTS.namePrefix, { ...flags, nodes: 0 });
   const { hollowEventNodes: eventNodes, hollowKwok: replacesKwok } = flags;
-  return { ...shape, groups, nodes, eventNodes, replacesKwok, stageFiles: flags.hollowStages };
+  return {
+    ...shape,
+    groups,
+    nodes,
+    eventNodes,
+    replacesKwok,
+    managesAllNodes: flags.manageAllNodes,
+    stageFiles: flags.hollowStages,
+  };
 }
 
-/** @returns problems of the groups in combination */
+/** @returns problems of the flags in combination */
 export function hollowProblems(flags: TableValues<typeof HOLLOW_FLAGS>): readonly string[] {
+  if (flags.manageAllNodes && !flags.hollowKwok) {
+    return ["--manage-all-nodes can't be combined with --hollow-kwok=false"];
+  }
   if (flags.hollowGroups.length === 0) return [];
   const config = { ...HOLLOW_DEFAULTS, ...hollowOf(flags), nodes: flags.hollowNodes ?? 0 };
   return validateHollowConfig(config).map((problem) => `--hollow-group: ${problem}`);

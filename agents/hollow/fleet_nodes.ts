@@ -10,7 +10,7 @@ import type { Change } from "../client/informer.ts";
 import { type Cancel, type Clock, sleep } from "../machine/clock.ts";
 import { Heap } from "../runtime/heap.ts";
 import { type NodeCondition, nodeConditions } from "./node_conditions.ts";
-import { indexOfNode, isKwokNode, otherHolder } from "./plan_adoption.ts";
+import { indexOfNode, isAdoptable, otherHolder } from "./plan_adoption.ts";
 import {
   countNodes,
   type HollowConfig,
@@ -159,11 +159,12 @@ export class FleetNodes {
    * @returns the adopted nodes
    */
   observe(changes: readonly Change[]): HollowNode[] {
+    const { managesAllNodes, replacesKwok } = this.#options.config;
     const found = new Map<string, KubeObject>();
     for (const { type, object } of changes) {
       const name = object.metadata.name!;
       const isWanted = type !== "delete" &&
-        (this.#configured.has(name) || (this.#options.config.replacesKwok && isKwokNode(object)));
+        (this.#configured.has(name) || (replacesKwok && isAdoptable(object, managesAllNodes)));
       const known = this.#byName.get(name);
       if (known !== undefined && (!isWanted || known.node?.metadata.uid !== object.metadata.uid)) {
         this.#remove(known);

@@ -382,6 +382,18 @@ Deno.test("hollow: adopted nodes have unique addresses after a restart", async (
   await again.stop();
 });
 
+Deno.test("hollow: all nodes can be adopted, except those of real kubelets", async () => {
+  const { client, clock, hollow } = await world({ ...KWOK, managesAllNodes: true });
+  await hollow.ready;
+  const nodeInfo = { containerRuntimeVersion: "containerd://2.1.0" };
+  await client.create(nodes, { metadata: { name: "plain" } });
+  await client.create(nodes, { metadata: { name: "real" }, status: { nodeInfo } });
+  await clock.advance(1000);
+  const { items } = await client.list(nodes);
+  assert.deepEqual(items.map(({ status }) => status?.phase), ["Running", undefined]);
+  await hollow.stop();
+});
+
 Deno.test("hollow: a node is left to KWOK's controller while that holds its Lease", async () => {
   const { api, client, clock, hollow } = await world(KWOK);
   const renewTime = formatMicroTime(clock.nowMillis());

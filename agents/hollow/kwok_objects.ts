@@ -46,6 +46,21 @@ export function parseKwokObject(draft: Draft, clock: KwokClock, place = ""): Kwo
   });
 }
 
+const CHECKED_KINDS = ["Stage", "ResourceUsage", "ClusterResourceUsage"];
+/** A check only parses expressions, so it never calls these. */
+const UNUSED_CLOCK: KwokClock = { nowMillis: () => 0, random: () => 0 };
+
+/** The API server's check of new objects: a pod would run differently without its Stage. */
+export const KWOK_CHECK = {
+  group: "kwok.x-k8s.io",
+  problemOf(object: Draft): string | null {
+    if (!CHECKED_KINDS.includes(object.kind)) return null;
+    const [problem] = parseKwokObject(object, UNUSED_CLOCK).problems;
+    if (problem === undefined) return null;
+    return `${problem}; change it, or start with --hollow-kwok=false and run KWOK's controller`;
+  },
+};
+
 export function joinKwokObjects(parts: readonly KwokObjects[]): KwokObjects {
   return {
     stages: parts.flatMap(({ stages }) => stages),

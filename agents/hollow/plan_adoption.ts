@@ -2,6 +2,8 @@
  * PURE. Nodes that a client creates for KWOK: which ones are simulated, and their first status.
  * Source: KWOK's kustomize/kwok/kwok.yaml, its stage node-initialize and its lease controller.
  */
+import { isSimulated } from "../api/diagnose.ts";
+import { LOCAL_NODE } from "../api/kinds/pod/local_programs.ts";
 import type { KubeObject } from "../api/meta.ts";
 import { parseMillis } from "../api/time.ts";
 import { DECLARED_FEATURES } from "../kubelet/node/declared_features.ts";
@@ -18,6 +20,18 @@ interface Typed {
 
 export function isKwokNode({ metadata }: KubeObject): boolean {
   return metadata.annotations?.["kwok.x-k8s.io/node"] === "fake";
+}
+
+/** True if a kubelet with a container runtime has registered it. */
+export function isRealNode(node: KubeObject): boolean {
+  return /^.+:\/\//.test(node.status?.nodeInfo?.containerRuntimeVersion ?? "") &&
+    !isSimulated(node) && !isKwokNode(node) && node.metadata.name !== LOCAL_NODE;
+}
+
+/** @param managesAll true if nodes need no annotation. A node that runs real pods is never taken. */
+export function isAdoptable(node: KubeObject, managesAll: boolean): boolean {
+  if (isKwokNode(node)) return true;
+  return managesAll && !isRealNode(node) && node.metadata.name !== LOCAL_NODE;
 }
 
 export function internalAddress({ status }: KubeObject): string | undefined {

@@ -56,6 +56,8 @@ export interface HollowConfig extends HollowShape {
   readonly eventNodes: number | null;
   /** True if KWOK's nodes and objects in the API are simulated and applied. Default false. */
   readonly replacesKwok: boolean;
+  /** True if that includes nodes without KWOK's annotation. Default false. */
+  readonly managesAllNodes: boolean;
   /** Stages of pods; without one they run until they are deleted. Default none. */
   readonly stages: readonly Stage[];
   /** Resource usage of containers without annotations. Default none. */
@@ -81,6 +83,7 @@ export const HOLLOW_DEFAULTS: HollowConfig = {
   concurrency: 128,
   eventNodes: null,
   replacesKwok: false,
+  managesAllNodes: false,
   stages: [],
   usageRules: [],
 };

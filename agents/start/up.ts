@@ -8,6 +8,7 @@ import {
   showControlPlane,
   startOperations,
 } from "./own_objects.ts";
+import { KWOK_CHECK } from "../hollow/kwok_objects.ts";
 import { writeAccess } from "./admin_access.ts";
 import { browserLines } from "./browser_lines.ts";
 import { type ClusterConfig, prepare, runCluster, type Starting } from "./cluster.ts";
@@ -48,7 +49,9 @@ export async function bringUp(
   const { dataDir } = config;
   await checkMachine(config);
   const localPrograms = await checkLocalPrograms(config.localPrograms);
-  const prepared = await prepare({ ...config, security: { ...config.security, localPrograms } });
+  const objectCheck = config.nodes.hollow.replacesKwok ? KWOK_CHECK : undefined;
+  const security = { ...config.security, localPrograms, objectCheck };
+  const prepared = await prepare({ ...config, security });
   if (config.datastoreEndpoint.length === 0) {
     await refuseLostStore(dataDir, { canJoin: false, isServer: false });
   }

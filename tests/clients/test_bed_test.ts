@@ -102,7 +102,7 @@ const STAGES = stage(
     matchExpressions: [{jq: {key: .status.phase, operator: In, values: [Running]}}]
   delay: {durationFrom: {jq: {expression: '.metadata.annotations."example.com/runs"'}}}
   next: {statusSubresource: status, statusTemplate: "phase: Succeeded"}`,
-) + stage("wrong", "  selector: {}\n  steps: [{apply: {}}]");
+);
 
 async function adoptNodes(world: World): Promise<void> {
   const resources = { cpu: "32", memory: "256Gi", pods: "110" };
@@ -131,11 +131,13 @@ async function checkEvents(world: World): Promise<void> {
 }
 
 async function playStages(world: World): Promise<void> {
-  const { client, cluster, kubectl } = world;
+  const { client, kubectl } = world;
   await define(world, "kwok.x-k8s.io", "Stage");
   await kubectl.ok("create -f -", STAGES);
-  await untilEvents(world, "Unsupported", "wrong", 1);
-  await until(() => /ignoring Stage wrong: steps.apply is not supported/.test(cluster.printed()));
+  await assert.rejects(
+    kubectl.ok("create -f -", stage("wrong", "  selector: {}\n  steps: [{apply: {}}]")),
+    /forbidden: wrong: steps.apply is not supported/,
+  );
   await createPods(world, "staged", 2, { "example.com/runs": "1h" });
   await untilEvents(world, "Started", "staged", 2);
   const running = await podsIn(world, "staged", "Running");

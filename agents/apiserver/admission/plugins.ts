@@ -35,6 +35,7 @@ import { podNodeSelector } from "./optional/pod_node_selector.ts";
 import { podTolerationRestriction } from "./optional/pod_toleration_restriction.ts";
 import { mutatingPolicies } from "./policies/mutating.ts";
 import { validatingPolicies } from "./policies/validating.ts";
+import { objectCheck } from "./object_check.ts";
 import { podGroupProtection } from "./pod_group_protection.ts";
 import { priority } from "./priority.ts";
 import { resourceQuota } from "./quota/resource_quota.ts";
@@ -97,6 +98,7 @@ const rowsOf = ({ podSecurity: security, settings }: AdmissionSwitches): readonl
   { plugin: nodeDeclaredFeatureValidator },
   { plugin: podResizeValidator },
   ...settings.localPrograms?.length ? [{ plugin: localPrograms(settings.localPrograms) }] : [],
+  ...settings.objectCheck ? [{ plugin: objectCheck(settings.objectCheck) }] : [],
   { plugin: mutatingPolicies },
   { plugin: mutatingWebhooks },
   { plugin: validatingPolicies },

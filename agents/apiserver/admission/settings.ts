@@ -4,6 +4,7 @@
  */
 import type { LocalProgram } from "../../api/kinds/pod/local_programs.ts";
 import type { LimitedResource } from "../../api/quota/limited.ts";
+import type { ObjectCheck } from "./object_check.ts";
 import type { WebhookEndpoint } from "../outgoing/remote_webhook.ts";
 
 export const EVENT_LIMIT_TYPES = ["Server", "Namespace", "User", "SourceAndObject"] as const;
@@ -61,6 +62,8 @@ export interface AdmissionSettings {
   readonly manifestDirectories?: ManifestDirectories;
   /** Of `up --local-program`; no file sets them. */
   readonly localPrograms?: readonly LocalProgram[];
+  /** `up` sets it for KWOK's objects; no file does. */
+  readonly objectCheck?: ObjectCheck;
 }
 
 export const DEFAULT_ADMISSION: AdmissionSettings = {

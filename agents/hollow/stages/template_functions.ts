@@ -30,6 +30,9 @@ export function templateFunctions(
     Now: () => formatTime(nowMillis),
     Quote: (value) => JSON.stringify(value === null || value === undefined ? "" : String(value)),
     dict: () => ({}),
+    add: (...values) => values.reduce<number>((sum, value) => sum + wholeOf(value), 0),
+    sub: (first, second) => wholeOf(first) - wholeOf(second),
+    mod: (first, second) => wholeOf(first) % wholeOf(second),
     NodeIP: () => hostAddress,
     NodeIPWith: () => hostAddress,
     NodeIPsWith: () => [hostAddress],
@@ -37,6 +40,11 @@ export function templateFunctions(
     PodIPWith: (_node, isHostNetwork) => isTrue(isHostNetwork) ? hostAddress : podAddress,
     PodIPsWith: (_node, isHostNetwork) => [isTrue(isHostNetwork) ? hostAddress : podAddress],
   };
+}
+
+/** As in the library Sprig, any other value counts as 0. */
+function wholeOf(value: unknown): number {
+  return Math.trunc(Number(value)) || 0;
 }
 
 export const TEMPLATE_FUNCTIONS: ReadonlySet<string> = new Set(

@@ -32,14 +32,18 @@ export async function readSecurity(
   deps: ReloadDeps,
 ): Promise<SecurityPart> {
   const { admission, ...others } = await readAdmission(config);
-  const { localPrograms = [] } = config;
+  const { localPrograms = [], objectCheck } = config;
   return {
     ...await readAuthentication(config, deps),
     audit: await readAudit(config),
     authorizers: await readAuthorizers(config.webhooks, deps),
     tokenWebhook: await readTokenWebhook(config.webhooks),
     encryption: await readEncryption(config, deps),
-    admission: localPrograms.length === 0 ? admission : { ...admission, localPrograms },
+    admission: {
+      ...admission,
+      ...localPrograms.length > 0 && { localPrograms },
+      ...objectCheck && { objectCheck },
+    },
     ...others,
   };
 }

@@ -2,7 +2,6 @@
 import { resolve } from "node:path";
 import { nodeUser } from "../../api/component_users.ts";
 import { isSimulated } from "../../api/diagnose.ts";
-import { LOCAL_NODE } from "../../api/kinds/pod/local_programs.ts";
 import type { KubeObject, UserInfo } from "../../api/meta.ts";
 import { nodes as nodeResource } from "../../api/resources.ts";
 import type { Client } from "../../client/client.ts";
@@ -10,7 +9,7 @@ import type { InformerPool } from "../../client/informer_pool.ts";
 import type { Clock } from "../../machine/clock.ts";
 import type { HollowNodesConfig } from "../../flags/hollow_flags.ts";
 import type { RuntimeChoice } from "../../flags/up_flags.ts";
-import { isKwokNode } from "../../hollow/plan_adoption.ts";
+import { isKwokNode, isRealNode } from "../../hollow/plan_adoption.ts";
 import { countNodes, type HollowConfig } from "../../hollow/plan_hollow.ts";
 import { joinKwokObjects, type KwokObjects, parseKwokObjects } from "../../hollow/kwok_objects.ts";
 import { readNamed, refused } from "../../machine/named_file.ts";
@@ -100,7 +99,7 @@ export async function startNodes(
     const named = `${length} simulated (hollow) node${length === 1 ? "" : "s"}`;
     if (length > 0) details.push(`${named}: pods become Running, no container starts`);
   }
-  const warning = describeOmitted(items, names);
+  const warning = hollow.managesAllNodes ? null : describeOmitted(items, names);
   if (warning !== null) context.log("warn", warning);
   return {
     first,
@@ -110,12 +109,6 @@ export async function startNodes(
       await Promise.all(stops.map((stop) => stop()));
     },
   };
-}
-
-/** PURE. True if a kubelet with a container runtime has registered it. */
-export function isRealNode(node: KubeObject): boolean {
-  return /^.+:\/\//.test(node.status?.nodeInfo?.containerRuntimeVersion ?? "") &&
-    !isSimulated(node) && !isKwokNode(node) && node.metadata.name !== LOCAL_NODE;
 }
 
 /**
