@@ -4,6 +4,8 @@ import {
   COST_FLAGS,
   DEMAND_FLAG,
   EXPERIMENT_FLAGS,
+  LOADS_FLAG,
+  MEASURE_FLAGS,
   MODEL_FLAG,
   QUOTAS_FLAG,
   TIME_FLAGS,
@@ -24,22 +26,30 @@ const sections = {
     ...MODEL_FLAG,
     ...DEMAND_FLAG,
     ...WINDOW_FLAG,
-    ...TIME_FLAGS,
+    ...LOADS_FLAG,
+    "estimates": TIME_FLAGS.estimates,
     ...CONTROLLERS_FLAGS,
   },
   "Costs of interruptions": COST_FLAGS,
+  "Metrics": MEASURE_FLAGS,
   ...EXPERIMENT_FLAGS,
 } as const;
 
 function check(flags: FlagValues<typeof sections>): string[] {
   const [timed] = Object.entries({
-    "--load": flags.load,
+    "--load": flags.loads.length,
     "--estimates": flags.estimates,
     "--model": flags.model,
     "--window": flags.window,
     "--pods-csv": flags.podsCsv,
   }).find(([, value]) => value) ?? [];
+  const [ofOneLoad] = Object.entries({
+    "--moved": flags.moved,
+    "--pods-csv": flags.podsCsv,
+    "--resume": flags.resume,
+  }).find(([, value]) => value) ?? [];
   return [
+    ...ofOneLoad && flags.loads.length > 1 ? [`${ofOneLoad} needs a single --load`] : [],
     ...checkWorkloadFlags(flags),
     ...flags.demand && flags.scale !== 1 ? ["--scale can't be combined with --demand"] : [],
     ...timed && flags.demand
@@ -69,6 +79,7 @@ export const command = defineCommand({
     "Examples:\n" +
     "  balsa simulate --nodes nodes.csv --pods pods.csv --policy best-fit,fgd --demand 130\n" +
     "  balsa simulate --trace KTH-SP2.swf --load 0.9 --policy fifo,easy-backfill --html report.html\n" +
+    "  balsa simulate --trace KTH-SP2.swf --load 0.6,0.7,0.8 --window 2000 --seeds 1..5 --out curve\n" +
     "  balsa simulate --recording monday.cbor --seeds 42..46 --all-metrics --moved 3",
   rejectsRepeats: true,
   sections,

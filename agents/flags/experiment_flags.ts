@@ -5,12 +5,14 @@ import {
   file,
   integer,
   list,
+  name,
   optional,
   path,
   repeatable,
   single,
 } from "../../store/base/flags/flag_types.ts";
 import { parseFactors } from "../lab/workloads/changes/estimates.ts";
+import { CLASSINGS } from "../lab/workloads/changes/measured_jobs.ts";
 import { parseWindow } from "../lab/workloads/changes/window.ts";
 import { MAX_LOAD } from "../lab/workloads/changes/workload_changes.ts";
 import { parseParameter } from "../lab/simulation/policies/parameters.ts";
@@ -43,18 +45,47 @@ export const DEMAND_FLAG = {
   ],
 } as const;
 
-export const TIME_FLAGS = {
-  "load": [
-    optional(single<number>("NUMBER", (text) => {
-      const value = text.endsWith("%") ? Number(text.slice(0, -1)) / 100 : Number(text);
-      return value > 0 && value <= MAX_LOAD
-        ? { value }
-        : { problem: `must be a share of the capacity up to ${MAX_LOAD}, such as 0.9` };
-    })),
+const load = single<number>("NUMBER", (text) => {
+  const value = text.endsWith("%") ? Number(text.slice(0, -1)) / 100 : Number(text);
+  return value > 0 && value <= MAX_LOAD
+    ? { value }
+    : { problem: `must be a share of the capacity up to ${MAX_LOAD}, such as 0.9` };
+});
+
+const LOAD_MEANING = "change the times between arrivals until the pods request this share of the " +
+  "capacity over time, e.g. 0.9";
+
+export const LOADS_FLAG = {
+  "load": [list(load), "", `${LOAD_MEANING}; several loads give a curve of --metric`, "loads"],
+} as const;
+
+export const MEASURE_FLAGS = {
+  "warm-up": [
+    optional(percent),
     "",
-    "change the times between arrivals until the pods request this share of the capacity over " +
-    "time, e.g. 0.9",
+    "leave the first % of the jobs out of waiting and completion times",
   ],
+  "cool-down": [optional(percent), "", "the same for the last % of the jobs"],
+  "by": [
+    optional(choice(CLASSINGS)),
+    "",
+    "also report the means of each tenant, or of each size of jobs",
+  ],
+  "slowdown-bound": [
+    optional(millis),
+    "",
+    "shorter jobs count as this long in the slowdown (default: 10s)",
+  ],
+  "metric": [
+    optional(name),
+    "",
+    "column of --csv to draw against several loads or values of a parameter " +
+    "(default: job_waiting_mean_seconds; with --demand, gpu_allocated_percent)",
+  ],
+} as const;
+
+export const TIME_FLAGS = {
+  "load": [optional(load), "", LOAD_MEANING],
   "estimates": [
     optional(single("FACTOR[..FACTOR]", parseFactors)),
     "",

@@ -37,6 +37,10 @@ export interface SimulatedPod {
   readonly lifeMillis?: number;
   /** Time that it keeps its node after a preemption, which then ends it; absent = it starts over. */
   readonly graceMillis?: number;
+  /** True if it is part of a warm-up or a cool-down, and counts in no waiting or completion time. */
+  readonly isUnmeasured?: true;
+  /** The class of jobs whose own means include its job; absent = there are no classes. */
+  readonly jobClass?: string;
 }
 
 /** The result of a pod in a recorded cluster. */
@@ -73,6 +77,8 @@ export interface Workload {
   readonly isPreemptive?: boolean;
   /** Of checkpoints, restarts and migrations; absent = `DEFAULT_COSTS`. */
   readonly costs?: Partial<Costs>;
+  /** Shorter jobs count as this long in the slowdown; absent = `SHORT_JOB_SECONDS`. */
+  readonly slowdownBoundMillis?: number;
   /** Values that the trace does not publish, and their replacements. */
   readonly assumptions?: readonly string[];
   /** Rows of a published trace that are left out; absent = none. */

@@ -264,6 +264,14 @@ export class PolicyCluster implements Cluster {
     this.#jobs.queues.move(job, position, name);
   }
 
+  estimate(given: Job, millis: number): void {
+    const job = this.#job("estimate", given, ALIVE);
+    if (!isNumber(millis) || millis < 0) {
+      fail("estimate", job, `expected milliseconds from 0 up, not ${show(millis)}`);
+    }
+    this.#jobs.setEstimate(job, millis);
+  }
+
   wake(atMillis: number): void {
     this.#checkOpen("wake");
     if (!isNumber(atMillis) || atMillis <= this.nowMillis) {

@@ -194,6 +194,11 @@ export interface Cluster {
   release(job: Job): void;
   /** Sets the rank of a job, and optionally moves it to another queue. */
   rank(job: Job, rank: Rank, queue?: string): void;
+  /**
+   * Replaces the job's `estimateMillis`, also for reservations; Infinity = unknown. It cancels the
+   * job's own reservation, and keeps its rank.
+   */
+  estimate(job: Job, millis: number): void;
   /** Requests a call of `schedule` at a later time. It replaces the previous one; Infinity = none. */
   wake(atMillis: number): void;
 

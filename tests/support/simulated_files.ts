@@ -37,6 +37,8 @@ export async function runSource(
     seeds: [1],
     demandPercent: null,
     scale: 1,
+    warmUp: settings.warmUp,
+    coolDown: settings.coolDown,
     hasPodTimes: true,
   };
   const runs: RunResult[] = [];

@@ -22,3 +22,13 @@ Deno.test("sample has the name of its flag, and part is an alias", () => {
   assert.deepEqual([{ sample: 10 }, { part: 10 }, {}].map(shareOf), [0.1, 0.1, 1]);
   assert.throws(() => shareOf({ sample: 10, part: 20 }), /set only one/);
 });
+
+Deno.test("a list of loads gives a workload for each", () => {
+  const read = (load: unknown) =>
+    checkExperiment("e", { workloads: [{ name: "w", trace: "t", load }] }).workloads;
+  assert.deepEqual(read([0.5, 0.9]).map((it) => [it.name, it.load]), [
+    ["w-0.5", 0.5],
+    ["w-0.9", 0.9],
+  ]);
+  assert.throws(() => read([0.5, 90]), /workloads\[0\].load/);
+});

@@ -3,9 +3,11 @@ import { compareAll, type Comparison } from "../simulation/analysis/compare.ts";
 import { appliesTo, type Figure, figuresOf } from "../simulation/analysis/figures.ts";
 import { nameOf } from "../report/format_table.ts";
 import { warningsAsHtml } from "../report/format_html.ts";
+import { loadCurve, parameterCurves } from "../report/curves.ts";
+import { type Chart, lineChart } from "../report/line_chart.ts";
 import { barChart } from "../report/bar_chart.ts";
 import { drawCharts } from "../report/charts.ts";
-import { cellsOf, comparisonTable, headsOf, legendOf } from "../report/comparison_table.ts";
+import { comparisonTable, headsOf, metricTable } from "../report/comparison_table.ts";
 import { COMPARISON_COLUMNS, comparisonLines, runLines, toCsv } from "../report/format_csv.ts";
 import { chart, formatPage, heading, type Markup, paragraph, warning } from "../report/page.ts";
 import { definitionsAsHtml, provenanceAsHtml, workloadTable } from "../report/provenance_html.ts";
@@ -51,7 +53,7 @@ export function reportOf({ manifest, runs }: ExperimentResults): ExperimentRepor
   files.set("tables/comparison.csv", toCsv([["workload", ...COMPARISON_COLUMNS], ...lines]));
   const remarks = remarksOn(metric, workloads);
   const remarked = (table: Table) => ({ ...table, caption: [table.caption, ...remarks].join(" ") });
-  const tables = new Map([["comparison", remarked(metricTable(compared, metric))]]);
+  const tables = new Map([["comparison", remarked(metricTable(compared, metric, "workload"))]]);
   const rankings = rankingsOf(workloads, metric);
   const policies = headsOf([...compared.values()]);
   const measured = [...compared.values()].map(({ figures }) => figures[0])
@@ -84,7 +86,7 @@ export function reportOf({ manifest, runs }: ExperimentResults): ExperimentRepor
   }
   const figures = published
     ? paperFigures(workloads, published)
-    : chartsFor(workloads, compared, metric);
+    : new Map([...curvesOf(manifest, compared, metric), ...chartsFor(workloads, compared, metric)]);
   for (const [name, svg] of figures) files.set(`figures/${name}.svg`, `${svg}\n`);
   const problems = problemsOf(compared);
   const sections = [
@@ -133,18 +135,34 @@ function compareWorkloads(
   ]));
 }
 
-function metricTable(compared: Compared, metric: Figure): Table {
-  const comparisons = [...compared.values()]
-    .map((all) => ({ ...all, figures: all.figures.filter((it) => it.figure === metric) }));
-  const head = ["workload", ...headsOf(comparisons), "bound"];
-  return {
-    caption: `${nameOf(metric)}, ${metric.better} is better. ${legendOf(comparisons)}`,
-    head,
-    rows: [...compared].map(([name, { figures: [first], seeds }]) => [
-      name,
-      ...first.figure === metric ? cellsOf(first, seeds) : head.slice(1).map(() => "n/a"),
-    ]),
-  };
+/**
+ * @returns a curve for each set of workloads that differ only in their load, and for each parameter
+ *   of the policies on each workload
+ */
+function curvesOf(manifest: Manifest, compared: Compared, metric: Figure): Map<string, string> {
+  const curves = new Map<string, string>();
+  const loaded = manifest.workloads.filter(({ settings }) => "load" in settings);
+  const sweeps = Map.groupBy(
+    loaded,
+    ({ inputs, settings }) => JSON.stringify([inputs, { ...settings, load: 0, "held out": 0 }]),
+  );
+  for (const sweep of sweeps.values().filter(({ length }) => length > 1)) {
+    const points = sweep.map(({ name, settings }) => (
+      { load: Number(settings.load), comparison: compared.get(name)! }
+    ));
+    const name = sweep[0].name.replace(/-[\d.]+$/, "");
+    curves.set(`by_load_${name}`, drawCurve(loadCurve(points, metric), name));
+  }
+  for (const [name, comparison] of compared) {
+    for (const [parameter, curve] of parameterCurves(comparison, metric)) {
+      curves.set(`by_${parameter}_${name}`, drawCurve(curve, name));
+    }
+  }
+  return curves;
+}
+
+function drawCurve(curve: Chart, workload: string): string {
+  return lineChart({ ...curve, title: `${curve.title}: ${workload}` });
 }
 
 /** As many groups of bars as have room for their names. */

@@ -3,6 +3,7 @@ import { createHash } from "node:crypto";
 import { tasksOf, WorkerPool, type WorkloadExperiment } from "../simulation/experiment.ts";
 import { emptyClusterWarning } from "../workloads/changes/offered_load.ts";
 import { findPolicySources } from "../simulation/policies/load_policy.ts";
+import { defaultMetric } from "../simulation/analysis/default_metric.ts";
 import { Progress } from "../simulation/progress.ts";
 import {
   describePolicy,
@@ -12,13 +13,7 @@ import {
 } from "../report/provenance.ts";
 import type { Manifest, StoredRun } from "./parts.ts";
 import { readPublished } from "./fragmentation/published.ts";
-import {
-  defaultMetric,
-  directionOf,
-  type Experiment,
-  loadEntry,
-  sourceOf,
-} from "./experiment_file.ts";
+import { directionOf, type Experiment, loadEntry, sourceOf } from "./experiment_file.ts";
 
 export interface LoadedExperiment {
   readonly manifest: Manifest;
@@ -41,8 +36,8 @@ export async function loadExperiment(
   for (const entry of experiment.workloads) {
     const sampling = await loadEntry(entry, seeds);
     experiments.push({ ...sampling, policies, seeds, isQuiet });
-    const { name, origin, quotas, heldOut } = entry;
-    const facts = { name, origin, quotas, source: sourceOf(entry) };
+    const { name, origin, quotas, heldOut, load } = entry;
+    const facts = { name, origin, quotas, load, source: sourceOf(entry) };
     const settings = heldOut ? { "held out": true } : undefined;
     workloads.push(await describeWorkload({ ...sampling, ...facts, settings }));
   }
@@ -110,9 +105,11 @@ function warningsOf(
   runs: readonly StoredRun[],
 ): Set<string> {
   return new Set(experiments.flatMap(({ trace, scale }, at) => {
-    const { name } = manifest.workloads[at];
+    const { name, settings } = manifest.workloads[at];
     const own = runs.filter(({ workload }) => workload === name).map(({ result }) => result);
-    const empty = own.length === 0 ? "" : emptyClusterWarning(trace, scale, own, "load: 0.9");
+    const empty = own.length === 0 || "load" in settings
+      ? ""
+      : emptyClusterWarning(trace, scale, own, "load: 0.9");
     const lines = [...own.flatMap(({ warnings = [] }) => warnings), ...empty ? [empty] : []];
     return lines.map((line) => `workload ${name}: ${line}`);
   }));

@@ -53,23 +53,39 @@ function distributionCharts(runs: readonly RunResult[]): NamedChart[] {
     title: string,
     unit: string,
     of: (it: JobResult) => Distribution,
-  ) => ({
-    name: `cdf_${name}`,
-    title: `${title} of jobs, cumulative distribution`,
-    xTitle: `${title.toLowerCase()}${unit}`,
-    yTitle: "% of jobs",
-    isLogarithmic: true,
-    lines: [...byPolicy].map(([name, runs]) => ({
-      name: name + omittedFrom(runs),
-      points: cumulative(runs.map(({ jobs }) => of(jobs!))),
-    })),
-  });
-  const seconds = ", s (less than 1 is drawn at 1)";
+  ) => {
+    const all = [...byPolicy.values()].flat().flatMap(({ jobs }) => of(jobs!).percentiles);
+    const edge = leftEdgeOf(all);
+    return {
+      name: `cdf_${name}`,
+      title: `${title} of jobs, cumulative distribution`,
+      xTitle: `${title.toLowerCase()}${unit}${all.includes(0) ? ` (0 is drawn at ${edge})` : ""}`,
+      yTitle: "% of jobs",
+      isLogarithmic: true,
+      fromZero: true,
+      lines: [...byPolicy].map(([name, runs]) => ({
+        name: name + omittedFrom(runs),
+        points: cumulative(runs.map(({ jobs }) => of(jobs!)), edge),
+      })),
+    };
+  };
   return [
-    chart("completion", "Completion time", seconds, (it) => it.completionSeconds),
-    chart("waiting", "Waiting time", seconds, (it) => it.waitingSeconds),
-    chart("slowdown", "Slowdown", "", (it) => it.slowdown),
+    chart("completion", "Completion time", ", s", (it) => it.completionSeconds),
+    chart("waiting", "Waiting time", ", s", (it) => it.waitingSeconds),
+    chart("slowdown", "Bounded slowdown", "", (it) => it.slowdown),
   ];
+}
+
+/** Smaller times are the rounding errors of times that are equal. */
+const LEAST_EDGE = 1e-6;
+
+/** @returns a power of ten, at most 1, that is below all values but 0 */
+function leftEdgeOf(values: readonly number[]): number {
+  const least = values.reduce((least, value) => value > 0 ? Math.min(least, value) : least, 10);
+  const exponent = Number(least.toExponential().replace(/.*e/, ""));
+  const power = Number(`1e${exponent}`);
+  const below = power < least ? power : Number(`1e${exponent - 1}`);
+  return Math.max(LEAST_EDGE, Math.min(1, below));
 }
 
 /** @returns an addition to the name of a policy; "" = its distributions have all its jobs */
@@ -82,15 +98,14 @@ function omittedFrom(runs: readonly RunResult[]): string {
   return count === 0 ? "" : ` (without ${count} job${count === 1 ? "" : "s"})`;
 }
 
-/** Pools the seeds. Of the percentiles at 1 only the last is kept, so that the axis starts there. */
-function cumulative(seeds: readonly Distribution[]): Line["points"] {
+/** Pools the seeds. @param edge the place of 0 on the logarithmic axis */
+function cumulative(seeds: readonly Distribution[], edge: number): Line["points"] {
   const pooled = Float64Array.from(seeds.flatMap(({ percentiles }) => percentiles.slice(1))).sort();
   const least = Math.min(...seeds.map(({ percentiles }) => percentiles[0]));
-  const points = Array.from({ length: 101 }, (_, y) => ({
-    x: Math.max(1, y === 0 ? least : pooled[y * seeds.length - 1]),
+  return Array.from({ length: 101 }, (_, y) => ({
+    x: Math.max(edge, y === 0 ? least : pooled[y * seeds.length - 1]),
     y,
   }));
-  return points.filter((_, y) => y === 100 || points[y + 1].x > 1);
 }
 
 /** Percentage points of demand that are shown before the first pod is left pending. */

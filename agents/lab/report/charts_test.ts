@@ -9,9 +9,9 @@ import { barChart } from "./bar_chart.ts";
 import { chartsOf, drawCharts } from "./charts.ts";
 import { stack } from "./timeline_chart.ts";
 
-/** One GPU, and pods of 100 s that all arrive at 0. */
-async function queueOf(count: number): Promise<RunResult> {
-  const lines = Array.from({ length: count }, (_, at) => `<p${at}>,1000,1,1,1000,0,100\n`);
+/** One GPU, and pods that all arrive at 0. */
+async function queueOf(count: number, seconds = 100): Promise<RunResult> {
+  const lines = Array.from({ length: count }, (_, at) => `<p${at}>,1000,1,1,1000,0,${seconds}\n`);
   const workload = await readTraceFiles({
     "openb_node_list.csv": "sn,cpu_milli,memory_mib,gpu,model\nn,8000,100,1,T4\n",
     "openb_pod_list.csv":
@@ -25,7 +25,7 @@ Deno.test("jobs that end get distributions and a timeline", async () => {
   const result = await queueOf(4);
   const [completion, waiting] = chartsOf([result]).map(({ lines }) => lines[0].points);
   assert.deepEqual([25, 26, 100].map((y) => completion[y].x), [100, 200, 400]);
-  assert.deepEqual(waiting.slice(0, 2), [{ x: 1, y: 25 }, { x: 100, y: 26 }]);
+  assert.deepEqual([0, 25, 26].map((y) => waiting[y].x), [1, 1, 100]);
   assert.deepEqual(result.jobs!.timeline!.bars[1], [0, 1, 100, 200, 100, "<p1>"]);
   const charts = drawCharts([result, { ...result, policy: "failed", problem: "it threw" }]);
   assert.deepEqual(
@@ -34,6 +34,13 @@ Deno.test("jobs that end get distributions and a timeline", async () => {
   );
   assert.equal(charts.get("timeline_first-fit")!.match(/<title>&lt;p\d&gt;</g)!.length, 4);
   assert.doesNotMatch([...charts.values()].join(), /NaN|Infinity|undefined|failed/);
+});
+
+Deno.test("distributions begin at 0 %, and show times below a second", async () => {
+  const [, waiting] = chartsOf([await queueOf(2, 0.05)]);
+  assert.deepEqual([0, 50, 51].map((y) => waiting.lines[0].points[y].x), [0.01, 0.01, 0.05]);
+  assert.match(waiting.xTitle, /0 is drawn at 0.01/);
+  assert.match(drawCharts([await queueOf(1)]).get("cdf_waiting")!, /"end">0<.*"end">100</s);
 });
 
 Deno.test("the timeline of a long run ends where its pods are still complete", async () => {

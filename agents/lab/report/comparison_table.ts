@@ -4,21 +4,48 @@ import {
   formatBound,
   formatEstimate,
   isMarked,
-  isTelling,
   markOf,
   nameOf,
+  shownFigures,
 } from "./format_table.ts";
 import { NO_BASELINE, SAME_WORKLOAD, withoutVerdicts } from "./format_table.ts";
+import type { Figure } from "../simulation/analysis/figures.ts";
 import type { Table } from "./tables.ts";
+
+/** A paper has room for the mean and the tail of a distribution; the charts show the rest. */
+const MIDDLE_PERCENTILE = /_p[59]0_seconds$/;
 
 /** One row per metric. */
 export function comparisonTable(comparison: Comparison, subject = "Metrics by policy."): Table {
   return {
     caption: `${subject} ${legendOf([comparison])}`,
     head: ["metric", ...headsOf([comparison]), "bound"],
-    rows: comparison.figures.filter(isTelling).map((
+    rows: shownFigures(comparison.figures).filter(({ figure }) =>
+      !MIDDLE_PERCENTILE.test(figure.name)
+    ).map((
       it,
     ) => [nameOf(it.figure), ...cellsOf(it, comparison.seeds)]),
+  };
+}
+
+/** One row per comparison. @param subject the head of the column with their names */
+export function metricTable(
+  compared: ReadonlyMap<string, Comparison>,
+  metric: Figure,
+  subject: string,
+): Table {
+  const comparisons = [...compared.values()].map((all) => ({
+    ...all,
+    figures: all.figures.filter(({ figure }) => figure.name === metric.name),
+  }));
+  const head = [subject, ...headsOf(comparisons), "bound"];
+  return {
+    caption: `${nameOf(metric)}, ${metric.better} is better. ${legendOf(comparisons)}`,
+    head,
+    rows: [...compared.keys()].map((name, at) => {
+      const { figures: [own], seeds } = comparisons[at];
+      return [name, ...own ? cellsOf(own, seeds) : head.slice(1).map(() => "n/a")];
+    }),
   };
 }
 
@@ -58,7 +85,7 @@ export function legendOf(comparisons: readonly Comparison[]): string {
     "No policy can be better than the bound.",
     ...seeds < 2 || comparisons.every(({ isSampled }) => isSampled)
       ? []
-      : [`Without a demand, ${SAME_WORKLOAD}.`],
+      : [`Note: ${SAME_WORKLOAD}.`],
     ...withoutVerdicts(comparisons).map((text) => `${text}.`),
   ].join(" ");
 }

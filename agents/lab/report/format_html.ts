@@ -1,23 +1,34 @@
 /** An experiment as one self-contained page: table, charts, and how to repeat it. */
 import { compare, type Difference } from "../simulation/analysis/compare.ts";
-import { formatBound, formatEstimate, isMarked, isTelling, SAME_WORKLOAD } from "./format_table.ts";
+import {
+  formatBound,
+  formatEstimate,
+  isMarked,
+  SAME_WORKLOAD,
+  shownFigures,
+} from "./format_table.ts";
 import { markOf, withoutVerdicts } from "./format_table.ts";
 import { formatMoves } from "../simulation/analysis/moved.ts";
 import type { RunResult } from "../simulation/run.ts";
 import { drawCharts } from "./charts.ts";
+import { parameterCurves } from "./curves.ts";
+import { lineChart } from "./line_chart.ts";
 import { chart, formatPage, type Markup, markup, paragraph, warning } from "./page.ts";
 import { definitionsAsHtml, provenanceAsHtml } from "./provenance_html.ts";
 import type { Results } from "./results.ts";
 import { tableAsHtml } from "./tables.ts";
 
-const MARKS = { better: "▲", worse: "▼" } as const;
-
 function formatMark(difference: Difference | null): string | Markup {
   if (difference === null) return "";
-  const { effect, verdict } = difference;
-  if (verdict === "same") return ` ${markOf(difference)}`;
-  const size = effect === null ? "" : ` ${Math.abs(effect).toFixed(1)}`;
-  return markup` <span class="${verdict}">${MARKS[verdict]}${size}</span>`;
+  if (difference.verdict === "same") return ` ${markOf(difference)}`;
+  return markup` <span class="${difference.verdict}">${markOf(difference)}</span>`;
+}
+
+/** @returns SVG by file name without extension */
+export function chartsFor({ runs, metric }: Pick<Results, "runs" | "metric">): Map<string, string> {
+  const curves = metric === undefined ? [] : [...parameterCurves(compare(runs), metric)];
+  const drawn = curves.map(([name, curve]) => [`by_${name}`, lineChart(curve)] as const);
+  return new Map([...drawn, ...drawCharts(runs)]);
 }
 
 /** The notes and warnings of the runs, such as that policies knew the true durations. */
@@ -27,10 +38,13 @@ export function warningsAsHtml(runs: readonly RunResult[], prefix = ""): Markup[
 }
 
 export function formatHtml(
-  { runs, command, provenance, moves = null, assumptions = [] }: Omit<Results, "skippedRows">,
+  { runs, command, metric, provenance, moves = null, assumptions = [] }: Omit<
+    Results,
+    "skippedRows"
+  >,
 ): string {
   const { policies, problems, seeds, isSampled, figures } = compare(runs);
-  const rows = figures.filter(isTelling).map(({ figure, estimates, differences, bound }) => {
+  const rows = shownFigures(figures).map(({ figure, estimates, differences, bound }) => {
     const cells = estimates.map((value, at) => {
       const mark = at > 0 && isMarked(differences[at - 1], seeds);
       return markup`${formatEstimate(value)}${mark && formatMark(differences[at - 1])}`;
@@ -38,8 +52,8 @@ export function formatHtml(
     return [`${figure.title} ${figure.unit}`, ...cells, formatBound(bound)];
   });
   const [baseline] = policies;
-  const legend = `Means over ${seeds} seeds with their 95 % range. ▲ better, ▼ worse than ` +
-    `${baseline}, by how many standard deviations of the difference from seed to seed; ` +
+  const legend =
+    `Means over ${seeds} seeds with their 95 % range; better or worse than ${baseline}; ` +
     "n.s. = no significant difference (paired t-tests, Holm's correction). " +
     `No policy can be better than the bound.${isSampled ? "" : ` Note: ${SAME_WORKLOAD}.`}`;
   const notes = [...withoutVerdicts([{ figures, seeds }]), ...assumptions];
@@ -51,7 +65,7 @@ export function formatHtml(
     seeds > 1 && policies.length > 1 && problems[0] === "" ? paragraph(legend) : null,
     ...notes.map((text) => paragraph(`Note: ${text}.`)),
     ...warningsAsHtml(runs),
-    ...drawCharts(runs).values().map(chart),
+    ...chartsFor({ runs, metric }).values().map(chart),
     moves && markup`<h2>Pods that moved</h2><pre>${formatMoves(moves)}</pre>`,
     definitionsAsHtml(figures.map(({ figure }) => figure)),
     ...provenance === undefined ? [] : provenanceAsHtml(provenance),

@@ -18,7 +18,7 @@ export function formatTable(comparison: Comparison, isFull = false): string {
   const { policies, problems, seeds, figures } = comparison;
   const hasRanges = seeds > 1 && policies.length > 1;
   const hasEffects = isFull && hasRanges;
-  const rows = figures.filter((it) => isFull || isTelling(it) && !repeatsPods(it, figures)).map((
+  const rows = (isFull ? figures : shownFigures(figures)).map((
     it,
   ): readonly string[] => [
     nameOf(it.figure),
@@ -55,6 +55,14 @@ export function formatTable(comparison: Comparison, isFull = false): string {
   const note = comparison.isSampled ? "" : `\n${SAME_WORKLOAD}`;
   const untested = withoutVerdicts([comparison]).map((text) => `\n${text}`).join("");
   return `${table}\n\n${marks}${hasEffects ? EFFECT : ""}${note}${untested}`;
+}
+
+/** The metrics of a table for readers; files of data have all. */
+export function shownFigures(figures: readonly ComparedFigure[]): ComparedFigure[] {
+  // Without GPUs, the energy follows only from an assumed processor.
+  const hasGpus = figures.some(({ figure }) => figure.name === "gpu_allocated_percent");
+  return figures.filter((it) => isTelling(it) && !repeatsPods(it, figures))
+    .filter(({ figure }) => hasGpus || figure.name !== "energy_kwh");
 }
 
 /** True for a metric of jobs with the values of that of pods, as in a workload without gangs. */
@@ -128,7 +136,7 @@ export function formatBound(bound: number | null): string {
 }
 
 /** True if any policy has a value other than 0, or the user has defined the metric. */
-export function isTelling({ estimates, figure }: ComparedFigure): boolean {
+function isTelling({ estimates, figure }: ComparedFigure): boolean {
   return figure.isOwn || estimates.some((it) => it !== null && (it.low !== 0 || it.high !== 0));
 }
 

@@ -22,6 +22,8 @@ export interface Chart extends Titles {
   readonly lines: readonly Line[];
   /** True if the y axis includes 0. */
   readonly fromZero?: boolean;
+  /** True if each point has a mark, because the lines only connect a few measurements. */
+  readonly hasMarks?: boolean;
   /** True if the x axis is logarithmic; all x must be above 0. */
   readonly isLogarithmic?: boolean;
 }
@@ -58,6 +60,7 @@ export function lineChart(chart: Chart): string {
   return frame(chart, ys, [
     ...xTicks(xs),
     ...chart.lines.map((line, at) => drawLine(line, at, xs.at, ys.at)),
+    ...chart.hasMarks ? chart.lines.map((line, at) => drawMarks(line, at, xs.at, ys.at)) : [],
   ]);
 }
 
@@ -128,6 +131,12 @@ function drawLine({ name, points }: Line, index: number, x: Place, y: Place): st
     `stroke-dasharray="${dash}"/><path d="M${WIDTH - RIGHT + 12} ${legendY}h20" ` +
     `stroke="${colour}" stroke-width="3" stroke-dasharray="${dash}"/>` +
     `<text x="${WIDTH - RIGHT + 38}" y="${legendY}" dy="4">${escapeXml(name)}</text>`;
+}
+
+function drawMarks({ points }: Line, index: number, x: Place, y: Place): string {
+  const colour = colourOf(index);
+  return points.map((it) => `<circle cx="${x(it.x)}" cy="${y(it.y)}" r="3" fill="${colour}"/>`)
+    .join("");
 }
 
 /** Round ticks for all values, and the mapping from values to positions. */

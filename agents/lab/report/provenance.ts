@@ -193,6 +193,8 @@ export interface WorkloadInput extends Sampling {
   readonly origin?: string;
   readonly source: WorkloadSource;
   readonly quotas?: string | null;
+  /** The load that the trace was changed to; absent or null = none. */
+  readonly load?: number | null;
   readonly skippedRows: number;
   readonly settings?: WorkloadFacts["settings"];
 }
@@ -219,6 +221,11 @@ export async function describeWorkload(input: WorkloadInput): Promise<WorkloadFa
       ...demandPercent !== null && { demand: demandPercent },
       ...scale !== 1 && { scale },
       ...options && options.part < 1 && { part: Number((options.part * 100).toPrecision(12)) },
+      ...input.load && { load: input.load },
+      ...input.warmUp && { warmUp: input.warmUp },
+      ...input.coolDown && { coolDown: input.coolDown },
+      ...trace.slowdownBoundMillis !== undefined &&
+        { slowdownBoundMillis: trace.slowdownBoundMillis },
       ...input.model && { model: basename(input.model.path) },
       ...input.window && { window: formatWindow(input.window) },
       ...input.estimates && { estimates: formatFactors(input.estimates) },

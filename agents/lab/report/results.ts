@@ -1,4 +1,5 @@
 /** Results of an experiment, as every kind of report takes them. */
+import type { Figure } from "../simulation/analysis/figures.ts";
 import type { Moves } from "../simulation/analysis/moved.ts";
 import type { RunResult } from "../simulation/run.ts";
 import type { Provenance } from "./provenance.ts";
@@ -12,6 +13,8 @@ export interface Results {
   /** The command line. */
   readonly command: string;
   readonly provenance?: Provenance;
+  /** The metric to draw against the parameters of policies; absent = none. */
+  readonly metric?: Figure;
   /** null = not requested. */
   readonly moves?: Moves | null;
 }

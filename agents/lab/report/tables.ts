@@ -22,7 +22,9 @@ export function tableAsHtml(
   const line = (tag: string, cells: readonly (string | Markup)[]) =>
     markup`<tr>${cells.map((content, at) => cell(tag, content, at))}</tr>\n`;
   const lines = [line("th", head), ...rows.map((row) => line("td", row))];
-  return markup`<div class="scroll"><table>${lines}</table></div>${caption && paragraph(caption)}`;
+  return markup`<div class="scroll"><table>${lines}</table></div>${
+    caption && paragraph(capitalised(caption))
+  }`;
 }
 
 /** A floating table that needs no packages. */
@@ -33,7 +35,7 @@ export function tableAsLatex({ caption, head, rows, textColumns = [0] }: Table):
   return [
     "\\begin{table*}",
     "\\centering\\footnotesize",
-    `\\caption{${escapeLatex(caption)}}`,
+    `\\caption{${escapeLatex(capitalised(caption))}}`,
     `\\begin{tabular}{${columns}}`,
     "\\hline",
     line(head),
@@ -43,6 +45,11 @@ export function tableAsLatex({ caption, head, rows, textColumns = [0] }: Table):
     "\\end{tabular}",
     "\\end{table*}\n",
   ].join("\n");
+}
+
+/** A caption can begin with the title of a metric. */
+function capitalised(text: string): string {
+  return text.charAt(0).toUpperCase() + text.slice(1);
 }
 
 const LATEX: Readonly<Record<string, string>> = {

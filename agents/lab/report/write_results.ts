@@ -6,10 +6,9 @@ import { validRuns } from "../simulation/analysis/figures.ts";
 import { withoutDetails } from "../simulation/analysis/job_results.ts";
 import { type Sampling, workloadOf } from "../workloads/changes/resample.ts";
 import type { RunResult } from "../simulation/run.ts";
-import { drawCharts } from "./charts.ts";
 import { comparisonTable } from "./comparison_table.ts";
 import { formatCsv, POD_COLUMNS, podLines, toCsv } from "./format_csv.ts";
-import { formatHtml } from "./format_html.ts";
+import { chartsFor, formatHtml } from "./format_html.ts";
 import type { Results } from "./results.ts";
 import { tableAsLatex } from "./tables.ts";
 
@@ -37,7 +36,9 @@ export function filesIn(directory: string, files: ResultFiles): ResultFiles {
 /** Errors: rejects with StartupError. */
 export async function writeResults(files: ResultFiles, results: Results): Promise<void> {
   const { runs } = results;
-  if (files.json !== null) await writeFile("--json", files.json, formatJson(results));
+  if (files.json !== null) {
+    await writeFile("--json", files.json, `${JSON.stringify(jsonOf(results))}\n`);
+  }
   if (files.csv !== null) await writeFile("--csv", files.csv, formatCsv(runs));
   if (files.latex) {
     await writeFile("--latex", files.latex, tableAsLatex(comparisonTable(compare(runs))));
@@ -46,15 +47,17 @@ export async function writeResults(files: ResultFiles, results: Results): Promis
     await writeFile("--html", files.html, formatHtml(results));
   }
   if (files.svg === null) return;
-  for (const [name, svg] of drawCharts(runs)) {
+  for (const [name, svg] of chartsFor(results)) {
     await writeFile("--svg", join(files.svg, `${name}.svg`), `${svg}\n`);
   }
 }
 
 /** `agents/docs/research/results.md` describes the format. */
-function formatJson({ runs, skippedRows, moves, provenance, assumptions = [] }: Results): string {
+export function jsonOf(
+  { runs, skippedRows, moves, provenance, assumptions = [] }: Results,
+): object {
   const withoutPlacements = runs.map(({ placements: _left, ...run }) => withoutDetails(run));
-  return JSON.stringify({
+  return {
     schemaVersion: 1,
     provenance,
     skippedRows,
@@ -69,7 +72,7 @@ function formatJson({ runs, skippedRows, moves, provenance, assumptions = [] }: 
       differences,
     })),
     ...(moves && { moves }),
-  }) + "\n";
+  };
 }
 
 /** Errors: rejects with StartupError. */

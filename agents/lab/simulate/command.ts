@@ -8,7 +8,12 @@ import {
   tasksOf,
   type WorkloadExperiment,
 } from "../simulation/experiment.ts";
-import { problemOf } from "../simulation/analysis/figures.ts";
+import { findMetric } from "../report/curves.ts";
+import { writeLoadSweep } from "../report/load_sweep.ts";
+import type { Results } from "../report/results.ts";
+import { tableAsText } from "../report/tables.ts";
+import { defaultMetric } from "../simulation/analysis/default_metric.ts";
+import { type Figure, FIGURES, problemOf } from "../simulation/analysis/figures.ts";
 import { formatTable } from "../report/format_table.ts";
 import { KeptResults } from "./kept_results.ts";
 import type { WorkloadSource } from "../workloads/load_workload.ts";
@@ -31,8 +36,12 @@ import type { RunResult } from "../simulation/run.ts";
 import { checkWindows, type JobWindow } from "../workloads/changes/window.ts";
 import { changeWorkload, type WorkloadChanges } from "../workloads/changes/workload_changes.ts";
 
-export interface SimulateOptions extends ResultFiles, WorkloadChanges {
+export interface SimulateOptions extends ResultFiles, Omit<WorkloadChanges, "load"> {
   readonly source: WorkloadSource;
+  /** Absent or empty = that of the trace. Several give a curve. */
+  readonly loads?: readonly number[];
+  /** The name of the metric of curves; absent or null = `defaultMetric`. */
+  readonly metric?: string | null;
   /** Table of quotas; absent or null = none. */
   readonly quotas?: string | null;
   /** File of a `WorkloadModel`; absent or null = none. */
@@ -71,7 +80,47 @@ export interface SimulateOptions extends ResultFiles, WorkloadChanges {
  */
 export async function simulate(options: SimulateOptions): Promise<0 | 1> {
   const policies = await findPolicySources(options.policies, joinSweeps(options.parameters ?? []));
-  if (options.moved !== null && policies.length < 2) {
+  const loads = [...new Set(options.loads)];
+  checkCombinations(options, policies.length, loads.length);
+  const input = await load(options);
+  // A load that can't be reached is an error before the first run.
+  const experiments: WorkloadExperiment[] = [];
+  for (const load of loads.length > 0 ? loads : [null]) {
+    experiments.push(await experimentOf({ ...options, load }, input, policies));
+  }
+  const assumptions = [...new Set(experiments.flatMap(({ trace }) => trace.assumptions ?? []))];
+  printOmissions({ ...input.workload, assumptions }, input.skipped);
+  const overlap = options.window && checkWindows(input.workload, options.window, options.seeds);
+  if (overlap) console.error(`warning: ${overlap}`);
+  const all: Results[] = [];
+  for (const [at, experiment] of experiments.entries()) {
+    all.push(await resultsOf({ ...options, load: loads[at] }, experiment, input.skipped.length));
+  }
+  const runs = all.flatMap((it) => it.runs);
+  const problems = problemsOf(runs);
+  for (const line of problems) if (!isNote(line)) console.error(line);
+  const metric = metricOf(options, experiments, runs);
+  if (loads.length > 1) {
+    const points = all.map((results, at) => ({ ...results, load: loads[at] }));
+    console.log(tableAsText(await writeLoadSweep(options, points, metric)));
+  } else {
+    const [{ moves }] = all;
+    await writeResults(options, { ...all[0], metric });
+    console.log(formatTable(compare(runs), options.isFull));
+    if (moves) console.log(`\n${formatMoves(moves)}`);
+  }
+  for (const line of problems.filter(isNote)) console.log(`\n${line}`);
+  return runs.some((run) => problemOf(run) !== "") ? 1 : 0;
+}
+
+/** A note of a run states an assumption of its results, and is a footnote of their table. */
+function isNote(line: string): boolean {
+  return line.startsWith("note: ");
+}
+
+/** Errors: throws StartupError. */
+function checkCombinations(options: SimulateOptions, policies: number, loads: number): void {
+  if (options.moved !== null && policies < 2) {
     throw new StartupError(
       "--moved compares two policies; set them with --policy default,best-fit",
     );
@@ -79,28 +128,55 @@ export async function simulate(options: SimulateOptions): Promise<0 | 1> {
   if (options.podsCsv && options.resume !== null) {
     throw new StartupError("--pods-csv can't be combined with --resume, which keeps no pods");
   }
-  const { workload: loaded, skipped, cluster } = await load(options);
-  const workload = changeWorkload(loaded, options);
-  printOmissions(workload, skipped);
+  if (options.metric && loads < 2 && !options.parameters?.length) {
+    throw new StartupError("--metric needs several values of --load, or a --parameter");
+  }
+}
+
+/** Errors: throws StartupError if the runs lack the metric of the options. */
+function metricOf(
+  { metric }: SimulateOptions,
+  experiments: readonly WorkloadExperiment[],
+  runs: readonly RunResult[],
+): Figure {
+  if (metric) return findMetric(metric, runs);
+  return FIGURES.find(({ name }) => name === defaultMetric(experiments))!;
+}
+
+/** Errors: rejects with StartupError, TextFileError. */
+async function experimentOf(
+  options: SimulateOptions & WorkloadChanges,
+  { workload, cluster }: LoadedInput,
+  policies: WorkloadExperiment["policies"],
+): Promise<WorkloadExperiment> {
   if (options.demand !== null && !workload.nodes.some(({ gpus }) => gpus !== undefined)) {
     throw new StartupError(
       "--demand is a percentage of the GPUs, but no node of the workload has any",
     );
   }
-  const overlap = options.window && checkWindows(workload, options.window, options.seeds);
-  if (overlap) console.error(`warning: ${overlap}`);
-  const experiment: WorkloadExperiment = {
-    trace: workload,
+  return {
+    trace: changeWorkload(workload, options),
     policies,
     seeds: options.seeds,
     demandPercent: options.demand,
     scale: options.scale,
     estimates: options.estimates,
     window: options.window,
+    warmUp: options.warmUp,
+    coolDown: options.coolDown,
     ...options.model && { model: await findModel(options.model) },
     hasPodTimes: Boolean(options.podsCsv),
     ...(cluster && { cluster }),
   };
+}
+
+/** Runs the experiment of one load. Errors: rejects with StartupError, TextFileError. */
+async function resultsOf(
+  options: SimulateOptions & WorkloadChanges,
+  experiment: WorkloadExperiment,
+  skippedRows: number,
+): Promise<Results> {
+  const { trace } = experiment;
   const kept = options.resume === null ? null : await resume(options.resume, experiment);
   const progress = new Progress(tasksOf(experiment).length);
   const runs = await runWorkloadExperiment(
@@ -111,23 +187,17 @@ export async function simulate(options: SimulateOptions): Promise<0 | 1> {
     (runs) => progress.showRunning(runs),
   );
   progress.end();
-  for (const problem of problemsOf(runs)) console.error(problem);
   const replay = runs.find((run) => run.replay)?.replay;
-  if (replay) console.error(formatReplay(replay, workload.pods.length).join("\n"));
-  const empty = emptyClusterWarning(workload, options.scale, runs, "--load 0.9");
+  if (replay) console.error(formatReplay(replay, trace.pods.length).join("\n"));
+  const empty = options.load ? "" : emptyClusterWarning(trace, options.scale, runs, "--load 0.9");
   if (empty !== "") console.error(`warning: ${empty}`);
   if (options.podsCsv) await writePods(options.podsCsv, runs, experiment);
   const moves = options.moved === null ? null : await findMoves(experiment, runs, options.moved);
-  const { command } = options;
-  const { assumptions } = workload;
-  const skippedRows = skipped.length;
   const provenance = (options.json ?? options.html) === null
     ? undefined
     : await provenanceOf(options, experiment, skippedRows);
-  await writeResults(options, { runs, skippedRows, assumptions, command, moves, provenance });
-  console.log(formatTable(compare(runs), options.isFull));
-  if (moves !== null) console.log(`\n${formatMoves(moves)}`);
-  return runs.some((run) => problemOf(run) !== "") ? 1 : 0;
+  const { command } = options;
+  return { runs, skippedRows, assumptions: trace.assumptions, command, moves, provenance };
 }
 
 async function resume(path: string, experiment: WorkloadExperiment): Promise<KeptResults> {
@@ -141,12 +211,12 @@ async function resume(path: string, experiment: WorkloadExperiment): Promise<Kep
 }
 
 async function provenanceOf(
-  { source, quotas }: SimulateOptions,
+  { source, quotas, load }: SimulateOptions & WorkloadChanges,
   experiment: WorkloadExperiment,
   skippedRows: number,
 ): Promise<Provenance> {
   const settings = experiment.cluster && { controllers: true };
-  const workload = { ...experiment, name: "workload", source, quotas, skippedRows, settings };
+  const workload = { ...experiment, name: "workload", source, quotas, load, skippedRows, settings };
   return {
     program: await describeProgram(),
     policies: await Promise.all(experiment.policies.map(describePolicy)),
@@ -162,7 +232,11 @@ function load(options: SimulateOptions): Promise<LoadedInput> {
     "--scale": options.scale !== 1,
     "--moved": options.moved,
     "--model": options.model,
-    "--load": options.load,
+    "--load": options.loads?.length,
+    "--warm-up": options.warmUp,
+    "--cool-down": options.coolDown,
+    "--by": options.by,
+    "--slowdown-bound": typeof options.slowdownBound === "number",
     "--estimates": options.estimates,
     "--window": options.window,
     "--pods-csv": options.podsCsv,

@@ -65,7 +65,10 @@ export async function runTask(
   const attempt = async (isFirst: boolean): Promise<RunResult> => {
     const drive = isLimited ? stepWithin.bind(null, stepLimitMillis, isFirst) : undefined;
     const policy = await loadPolicy(source, seen, seed);
-    if (policy.queue && !experiment.estimates && experiment.demandPercent === null) {
+    if (
+      policy.queue && !policy.ignoresEstimates && !experiment.estimates &&
+      experiment.demandPercent === null
+    ) {
       note = exactEstimatesNote(experiment.trace);
     }
     try {

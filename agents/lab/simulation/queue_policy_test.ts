@@ -444,3 +444,25 @@ Deno.test("a gang of unequal pods that fits starts under every built-in policy",
     assert.deepEqual([result.unschedulable, result.completionSeconds.most], [0, 9], policy.name);
   }
 });
+
+Deno.test("reservations use the estimates that a policy sets, of pending and running jobs", () => {
+  const jobs = [
+    { name: "running", at: 0, seconds: 100, cpus: 2 },
+    { name: "wide", at: 1, seconds: 10, cpus: 4 },
+    { name: "small", at: 2, seconds: 150, cpus: 2 },
+  ];
+  const startOfSmall = (id: number, millis: number) => {
+    const policy: QueuePolicy = {
+      schedule(cluster) {
+        if (cluster.nowMillis === 2000) cluster.estimate(cluster.job(id)!, millis);
+        const head = cluster.first();
+        if (head !== undefined && !cluster.start(head)) cluster.reserve(head);
+        cluster.startFitting();
+      },
+    };
+    return record(policy, [nodeOf("n", 4, 0)], jobs).history.small[0];
+  };
+  assert.equal(startOfSmall(2, 150_000), "110 n");
+  assert.equal(startOfSmall(2, 50_000), "2 n");
+  assert.equal(startOfSmall(0, 200_000), "2 n");
+});

@@ -46,6 +46,8 @@ export class JobRecord extends ClassMember {
   extraPods: number;
   allocations: readonly PodAllocation[] = NONE;
   progress = NO_PROGRESS;
+  /** The estimate of the input, until the policy sets another. */
+  estimateMillis: number;
   /** Counts the starts of all jobs. */
   startNumber = 0;
   queue = "";
@@ -65,6 +67,7 @@ export class JobRecord extends ClassMember {
     this.context = context;
     this.profile = profile;
     this.pods = input.pods;
+    this.estimateMillis = input.estimateMillis;
     this.whole = requestedOf(input.pods, input);
     this.extraPods = input.pods.length - this.whole.length;
   }
@@ -172,7 +175,7 @@ class JobView implements Job {
   }
 
   get estimateMillis(): number {
-    return this.#job.input.estimateMillis;
+    return this.#job.estimateMillis;
   }
 
   get durationMillis(): number {

@@ -94,6 +94,14 @@ export class Jobs {
     return true;
   }
 
+  setEstimate(job: JobRecord, millis: number): void {
+    this.allocator.reservations.cancel(job);
+    this.#update(job, () => {
+      job.estimateMillis = millis;
+    });
+    this.allocator.postpone(job.allocations, this.#now + this.#lengthOf(job, job.progress));
+  }
+
   dequeue(job: JobRecord): void {
     this.queues.remove(job);
     this.allocator.reservations.cancel(job);
@@ -162,6 +170,8 @@ export class Jobs {
       this.allocator.withdraw(job.allocations);
       this.allocator.restore(allocations);
       this.#update(job, () => Object.assign(job, { allocations, progress, startNumber }));
+      if (job.estimateMillis === job.input.estimateMillis) continue;
+      this.allocator.postpone(allocations, this.#now + this.#lengthOf(job, progress));
     }
     if (unchanged.size === 0 || this.#running === null) return;
     this.#running = new Set([...this.#running].sort((a, b) => a.startNumber - b.startNumber));
@@ -371,10 +381,10 @@ export class Jobs {
   }
 
   /** It is positive, so that a job always occupies the moment of its start. */
-  #lengthOf({ input }: JobRecord, progress: Progress, fromMillis = this.#now): number {
+  #lengthOf({ estimateMillis }: JobRecord, progress: Progress, fromMillis = this.#now): number {
     return Math.max(
       1,
-      finishOf(progress, Math.min(input.estimateMillis, UNKNOWN_MILLIS)) - fromMillis,
+      finishOf(progress, Math.min(estimateMillis, UNKNOWN_MILLIS)) - fromMillis,
     );
   }
 

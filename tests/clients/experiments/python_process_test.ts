@@ -65,6 +65,11 @@ systemTest("a mistake in Python is reported with its line", ["python"], () => {
     [schedule("cluster.first().duration_millis"), /only to a policy with oracle = True.*line 3/],
     [schedule("return list(cluster.pending())"), /^schedule returned \[<job 0 p0, pending>\]/],
     [schedule("cluster.rank(cluster.first(), 'x')"), /^rank of job p0: a rank is a number/],
+    [
+      schedule("cluster.first().estimate_millis = 1"),
+      /estimate_millis of a job is read-only.*line 3/,
+    ],
+    [schedule("cluster.first().mine = 1; cluster.start_fitting()"), /^$/],
     [schedule("yield"), /^schedule must not be async or a generator$/],
     [schedule("sys.exit(3)"), /^SystemExit: 3 \(it.py, line 3/],
     [schedule("os._exit(0)"), /^schedule failed: its process has exited/],

@@ -116,7 +116,7 @@ class Job:
     def __setattr__(self, name, value):
         """A policy can add its own attributes. The scheduler would not see a change of a field."""
         if name in _JOB_FIELDS:
-            raise AttributeError("%s of a job is read-only; use the methods of the cluster" % name)
+            raise AttributeError("%s of a job is read-only; use a method of the cluster, such as estimate" % name)
         self.__dict__[name] = value
 
     def __getattr__(self, name):
@@ -332,6 +332,9 @@ class Cluster:
         """It is sent with the next call, which raises its error."""
         self._before_action()
         self._deferred.append(("rank", _id("rank", job), rank, queue))
+
+    def estimate(self, job, millis):
+        self._act("estimate", job, millis)
 
     def wake(self, at_millis):
         self._call("wake", at_millis)

@@ -7,7 +7,17 @@ import type { Call } from "./messages.ts";
 
 /** Methods whose first argument is a job, and whose results are plain data. */
 const QUESTIONS = ["fits", "filter", "scores", "reserve", "unreserve", "rank", "configure"];
-const ACTIONS = ["start", "bind", "evict", "migrate", "resize", "hold", "release", "reject"];
+const ACTIONS = [
+  "start",
+  "bind",
+  "evict",
+  "migrate",
+  "resize",
+  "hold",
+  "release",
+  "reject",
+  "estimate",
+];
 const STOPS = ["evict", "migrate", "resize"];
 /** Methods without jobs in their arguments and results. */
 const PLAIN = ["queues", "usage", "wake", "switchOff", "switchOn"];
@@ -119,6 +129,8 @@ export class ClusterCalls {
       const job = jobOf(first);
       const value = call(name, job, ...rest);
       if (value === false) return value;
+      // Only the first record of a job has its estimate.
+      if (name === "estimate") this.#known.delete(job);
       this.#updated(job);
       this.#acted.push(job);
       this.#hasStopped ||= STOPS.includes(name);

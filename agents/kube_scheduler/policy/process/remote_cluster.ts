@@ -85,7 +85,9 @@ export class RemoteCluster implements Cluster {
     this.#records.set(job, { record, atMillis: this.nowMillis });
     for (const [name, value] of Object.entries(record)) {
       if (PROGRESS.includes(name)) continue;
-      Object.assign(job, { [name]: name === "startMillis" ? value : value ?? Infinity });
+      // The field is read-only, because the scheduler would not see an assignment.
+      const own = name === "startMillis" ? value : value ?? Infinity;
+      Object.defineProperty(job, name, { value: own, enumerable: true, configurable: true });
     }
   }
 
@@ -181,6 +183,7 @@ export class RemoteCluster implements Cluster {
   release = (job: Job) => void this.#on("release", job);
   rank = (job: Job, rank: Rank, queue?: string) =>
     void this.#deferred.push(["rank", this.#idOf("rank", job), rank, queue]);
+  estimate = (job: Job, millis: number) => void this.#on("estimate", job, millis);
   wake = (atMillis: number) => void this.#call("wake", atMillis);
   configure = (job: Job, settings: JobSettings) => void this.#on("configure", job, settings);
   reject = (job: Job) => void this.#on("reject", job);

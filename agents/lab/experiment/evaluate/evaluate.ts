@@ -6,15 +6,10 @@ import { FIGURES, WASTE_IMPROVES_MEANS } from "../../simulation/analysis/figures
 import { locatePolicy, withParameters } from "../../simulation/policies/load_policy.ts";
 import type { Sampling } from "../../workloads/changes/resample.ts";
 import { POLICIES } from "../../simulation/policies/policies.ts";
+import { defaultMetric } from "../../simulation/analysis/default_metric.ts";
 import { runSeed } from "../../simulation/run.ts";
 import { type Estimate, estimate, meanOf } from "../../statistics.ts";
-import {
-  defaultMetric,
-  directionOf,
-  type Experiment,
-  loadPlainEntry,
-  printNotes,
-} from "../experiment_file.ts";
+import { directionOf, type Experiment, loadPlainEntry, printNotes } from "../experiment_file.ts";
 import {
   type Limits,
   type Metrics,

@@ -5,6 +5,7 @@
  * (1997); the index of Jain, Chiu and Hawe (1984).
  */
 import type { Timeline } from "../engine/timeline.ts";
+import { meanOf } from "../../statistics.ts";
 import type { SimulatedPod } from "../../workload.ts";
 
 /** One value per pod of the workload; NaN = it did not happen. */
@@ -35,15 +36,26 @@ export interface Distribution {
   readonly percentiles: readonly number[];
 }
 
+/** The means of the ended jobs of one `jobClass`. */
+export interface ClassResult {
+  readonly name: string;
+  readonly ended: number;
+  readonly waitingSeconds: number;
+  readonly completionSeconds: number;
+  readonly slowdown: number;
+}
+
 export interface JobResult {
   readonly count: number;
-  /** Those in the distributions: a job that had its node before the run is in none. */
+  /** Those in the distributions: not those that had a node before the run, or that are unmeasured. */
   readonly ended: number;
   /** Jobs with a duration that were neither ended, rejected nor deleted; absent = none. */
   readonly unfinished?: number;
   readonly waitingSeconds: Distribution;
   readonly completionSeconds: Distribution;
   readonly slowdown: Distribution;
+  /** Absent = the jobs have no classes. */
+  readonly classes?: readonly ClassResult[];
   /** From the arrival of the first pod to the last end. */
   readonly makespanSeconds: number;
   /** Jain's index, 0..1. */
@@ -58,11 +70,17 @@ export interface JobResult {
 /** Shorter jobs count as this long, so that they don't dominate the mean slowdown. */
 export const SHORT_JOB_SECONDS = 10;
 
-type JobMember = Pick<SimulatedPod, "gang" | "tenant" | "durationMillis" | "firstNode">;
+type JobMember = Pick<
+  SimulatedPod,
+  "gang" | "tenant" | "durationMillis" | "firstNode" | "isUnmeasured" | "jobClass"
+>;
 
 /** @param hasLeft true for a pod that was rejected or deleted */
 export function jobResultOf(
-  pods: readonly JobMember[],
+  { pods, slowdownBoundMillis = 1000 * SHORT_JOB_SECONDS }: {
+    readonly pods: readonly JobMember[];
+    readonly slowdownBoundMillis?: number;
+  },
   columns: PodColumns,
   others: Pick<JobResult, "lostGpuHours" | "lostCpuHours" | "timeline">,
   hasLeft: (at: number) => boolean = () => false,
@@ -70,6 +88,7 @@ export function jobResultOf(
   const { count, firstPod, arrival, end, waited, duration } = byJob(pods, columns);
   const [waiting, completion, slowdown] = [0, 1, 2].map(() => new Float64Array(count));
   const tenants = new Map<string, { sum: number; count: number }>();
+  const classes = new Map<string, number[]>();
   let [ended, unfinished, firstMillis, lastMillis] = [0, 0, Infinity, -Infinity];
   for (const millis of columns.arrivalMillis) if (millis < firstMillis) firstMillis = millis;
   for (let job = 0; job < count; job++) {
@@ -79,20 +98,37 @@ export function jobResultOf(
       continue;
     }
     lastMillis = Math.max(lastMillis, end[job]);
-    if (first.firstNode !== undefined) continue;
+    if (first.firstNode !== undefined || first.isUnmeasured) continue;
     waiting[ended] = waited[job] / 1000;
     completion[ended] = (end[job] - arrival[job]) / 1000;
-    const seconds = Math.max(duration[job] / 1000, SHORT_JOB_SECONDS);
+    const seconds = Math.max(duration[job], slowdownBoundMillis, 1) / 1000;
     slowdown[ended] = Math.max(1, completion[ended] / seconds);
+    if (first.jobClass !== undefined) {
+      const members = classes.get(first.jobClass) ?? [];
+      classes.set(first.jobClass, members);
+      members.push(ended);
+    }
     const { tenant: name = "" } = first;
     const tenant = tenants.get(name) ?? tenants.set(name, { sum: 0, count: 0 }).get(name)!;
     tenant.sum += slowdown[ended++];
     tenant.count++;
   }
   const ofTenants = Float64Array.from(tenants.values(), ({ sum, count }) => sum / count);
+  // The distributions sort the values, so these means come first.
+  const byClass = [...classes].map(([name, members]): ClassResult => {
+    const mean = (values: Float64Array) => meanOf(members.map((at) => values[at]));
+    return {
+      name,
+      ended: members.length,
+      waitingSeconds: mean(waiting),
+      completionSeconds: mean(completion),
+      slowdown: mean(slowdown),
+    };
+  });
   return {
     count,
     ended,
+    ...byClass.length > 0 && { classes: byClass },
     ...unfinished > 0 && { unfinished },
     fairness: jainIndex(tenants.size > 1 ? ofTenants : slowdown.subarray(0, ended)),
     waitingSeconds: distributionOf(waiting.subarray(0, ended)),

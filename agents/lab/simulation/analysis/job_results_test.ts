@@ -5,7 +5,7 @@ import { jobResultOf } from "./job_results.ts";
 Deno.test("a gang waits from its last pod's arrival, and the makespan counts from the first", () => {
   const pod = { gang: "g", durationMillis: 10_000 };
   const { waitingSeconds, completionSeconds, makespanSeconds } = jobResultOf(
-    [pod, pod],
+    { pods: [pod, pod] },
     {
       arrivalMillis: Float64Array.of(0, 100_000),
       startMillis: Float64Array.of(105_000, 105_000),

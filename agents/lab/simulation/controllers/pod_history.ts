@@ -81,13 +81,17 @@ export class PodHistory {
   /** @param jobs the cluster's Jobs; the pods that they have yet to create are unfinished */
   result(jobs: readonly Job[]): JobResult {
     const column = (of: (times: Times) => number) => Float64Array.from(this.#times, of);
-    const { pods: _, ...result } = jobResultOf(this.#times, {
-      arrivalMillis: column((it) => it.arrivalMillis),
-      startMillis: column((it) => it.startMillis),
-      endMillis: column((it) => it.endMillis),
-      waitedMillis: column((it) => it.waitedMillis),
-      stops: new Uint32Array(this.count),
-    }, this.#lost);
+    const { pods: _, ...result } = jobResultOf(
+      { pods: this.#times },
+      {
+        arrivalMillis: column((it) => it.arrivalMillis),
+        startMillis: column((it) => it.startMillis),
+        endMillis: column((it) => it.endMillis),
+        waitedMillis: column((it) => it.waitedMillis),
+        stops: new Uint32Array(this.count),
+      },
+      this.#lost,
+    );
     const byOwner = Map.groupBy(this.#times, ({ owner }) => owner);
     let uncreated = 0;
     for (const job of jobs) {

@@ -16,7 +16,7 @@ const MAX_MODELS = 14;
 
 /** The bounds assume that each pod runs for the duration in its trace. */
 export function hasBounds({ isRecorded, pods }: Workload): boolean {
-  return !isRecorded && !pods.some(({ isExtra }) => isExtra);
+  return !isRecorded && !pods.some(({ isExtra, isUnmeasured }) => isExtra || isUnmeasured);
 }
 
 /** @returns bounds by the name of the metric; none where only its range, such as 0, is known */

@@ -32,8 +32,8 @@ const [ABSENT, PENDING, RUNNING, ENDED, REJECTED] = [0, 1, 2, 3, 4];
 const STATE_NAMES = ["had not arrived", "was pending", "was running", "had ended", "was rejected"];
 
 /** The arrival of a pod that had its node is unknown, and extra pods run only under some policies. */
-function isUncounted({ firstNode, isExtra }: SimulatedPod): boolean {
-  return firstNode !== undefined || isExtra === true;
+function isUncounted({ firstNode, isExtra, isUnmeasured }: SimulatedPod): boolean {
+  return firstNode !== undefined || isExtra === true || isUnmeasured === true;
 }
 
 /** Measures the time during which an elastic job has a running pod. */
@@ -222,7 +222,7 @@ export class PodTimes {
       if (this.#states[at] === RUNNING) stays.at(-1)!.toMillis = history.lastMillis;
     });
     const spot = this.#spot();
-    const jobs = this.#timeline && jobResultOf(this.#workload.pods, this.#columns, {
+    const jobs = this.#timeline && jobResultOf(this.#workload, this.#columns, {
       lostGpuHours: this.#lostGpuHours(),
       lostCpuHours: this.#lostCpu / 1000 / MILLIS_PER_HOUR,
       timeline: this.#timeline.result(),
@@ -253,7 +253,9 @@ export class PodTimes {
     const { pods } = this.#workload;
     if (!pods.some(({ isSpot }) => isSpot)) return undefined;
     const waiting = this.#waitingSeconds(({ isSpot = false }) => isSpot);
-    const evicted = pods.filter(({ isSpot }, at) => isSpot && this.#columns.stops[at] > 0).length;
+    const evicted =
+      pods.filter((pod, at) => pod.isSpot && !isUncounted(pod) && this.#columns.stops[at] > 0)
+        .length;
     return {
       evicted: evicted / Math.max(1, waiting.length),
       waitingSeconds: meanOf(waiting),

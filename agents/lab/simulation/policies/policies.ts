@@ -23,11 +23,15 @@ export interface Policy {
   readonly profile: (input: PolicyInput) => ProfileConfig;
   /** Called once per run; absent = the policy only filters and scores nodes. */
   readonly queue?: () => QueuePolicy;
+  /** True if it is known that no decision of its queue depends on estimates. */
+  readonly ignoresEstimates?: boolean;
   /** Names of the values that an experiment can set; absent = none. */
   readonly parameters?: readonly string[];
   /** Called at the end of each run. */
   readonly close?: () => void;
 }
+
+const WITHOUT_ESTIMATES = ["fifo", "drf", "tiresias", "defrag"];
 
 export const POLICIES: readonly Policy[] = [
   ...PLACEMENTS,
@@ -36,6 +40,7 @@ export const POLICIES: readonly Policy[] = [
     description,
     profile: (input) => profileOf(create(), input),
     queue: create,
+    ignoresEstimates: WITHOUT_ESTIMATES.includes(name),
     parameters: Object.keys(create().parameters ?? {}),
   })),
 ];

@@ -7,6 +7,7 @@
 import { linkedGroups } from "../dependencies.ts";
 import { type EstimateFactors, withEstimates } from "./estimates.ts";
 import type { ModelSource } from "../model_source.ts";
+import { type Margins, withMargins } from "./measured_jobs.ts";
 import { SeededRandom } from "../../random.ts";
 import { type JobWindow, withWindow } from "./window.ts";
 import {
@@ -81,7 +82,7 @@ export function copyOf({ firstNode: _, ...pod }: SimulatedPod, copy: number): Si
 }
 
 /** How a seed makes its workload of a trace. */
-export interface Sampling {
+export interface Sampling extends Margins {
   readonly trace: Workload;
   /**
    * GPUs to request, % of all: pods are sampled from the trace until then; null = use the trace
@@ -103,7 +104,7 @@ export function workloadOf(sampling: Sampling, seed: number): Workload {
   const { trace, demandPercent, estimates, window } = sampling;
   if (demandPercent !== null) return resample(trace, demandPercent, seed);
   const workload = scale(window ? withWindow(trace, window, seed) : trace, sampling.scale, seed);
-  return estimates ? withEstimates(workload, estimates, seed) : workload;
+  return withMargins(estimates ? withEstimates(workload, estimates, seed) : workload, sampling);
 }
 
 /** Multiplies the pods: each arrives `factor` times on average. Copies keep its times. */

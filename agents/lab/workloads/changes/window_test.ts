@@ -40,7 +40,7 @@ Deno.test("tables need no GPUs, and an error names the column that is missing", 
   const { assumptions, nodes, pods } = await load(["arrival,duration,cpus", "0,10,2"]);
   assert.deepEqual([nodes[0].gpus, pods[0].spec.gpu], [undefined, undefined]);
   assert.equal(pods[0].spec.requests.cpuMilli, 2000);
-  assert.match(assumptions!.join(), /nodes have no GPUs.*jobs request no GPUs/);
+  assert.equal(assumptions, undefined);
   const lacking = {
     "timestamp,duration,num_gpus": /contains no column arrival;/,
     "name,cpu_milli,memory_mib,num_gpu": /contains no column gpu_milli;/,

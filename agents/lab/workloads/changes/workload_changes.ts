@@ -1,6 +1,7 @@
 /** PURE. Changes of a trace that flags and experiment files have in common, and all seeds share. */
 import type { Costs } from "../../../../scheduler/mod.ts";
 import { StartupError } from "../../../machine/startup_error.ts";
+import { checkMargins, type Classing, type Margins, withClasses } from "./measured_jobs.ts";
 import { withLoad } from "./offered_load.ts";
 import type { Workload } from "../../workload.ts";
 
@@ -8,7 +9,7 @@ import type { Workload } from "../../workload.ts";
 export const MAX_LOAD = 10;
 
 /** Absent or null = no change. Times are milliseconds; see `Costs`. */
-export interface WorkloadChanges {
+export interface WorkloadChanges extends Margins {
   /** It is only checked; each seed samples its own pods. */
   readonly demand?: number | null;
   readonly load?: number | null;
@@ -19,6 +20,8 @@ export interface WorkloadChanges {
   readonly checkpointCost?: number | null;
   readonly checkpointEvery?: number | null;
   readonly onEviction?: "save" | "lose" | null;
+  readonly by?: Classing | null;
+  readonly slowdownBound?: number | null;
 }
 
 const EQUAL_COPIES =
@@ -51,7 +54,17 @@ export function changeWorkload(trace: Workload, changes: WorkloadChanges): Workl
         "omit them, or --demand (demand)",
     );
   }
+  const { by, coolDown, slowdownBound = null, warmUp } = changes;
+  if (changes.demand && (by || warmUp || coolDown || slowdownBound !== null)) {
+    throw new StartupError(
+      "a demand has no times, so a warm-up, a cool-down, classes of jobs and a bound of the " +
+        "slowdown have no effect; omit them, or --demand (demand)",
+    );
+  }
+  checkMargins(changes);
   let workload = load ? withLoad(trace, load, scale) : trace;
+  if (by) workload = withClasses(workload, by);
+  if (slowdownBound !== null) workload = { ...workload, slowdownBoundMillis: slowdownBound };
   if ((scale ?? 1) > 1 && trace.pods.some(({ durationMillis }) => durationMillis !== null)) {
     workload = { ...workload, assumptions: [...workload.assumptions ?? [], EQUAL_COPIES] };
   }

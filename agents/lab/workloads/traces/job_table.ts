@@ -51,10 +51,6 @@ export function jobReader(input: TraceInput, first: Row, path: string): (row: Ro
   if (!hasOthers && !first.has("gpus")) {
     throw new StartupError(`${path} contains no column gpus or cpus, so its jobs request nothing`);
   }
-  if (!hasOthers) {
-    builder.notes.add("without the columns cpus and memory_mib, jobs request only GPUs");
-  }
-  if (!first.has("gpus")) builder.notes.add("without the column gpus, jobs request no GPUs");
   const split = jobSplitter(input);
   const names = new Set<string>();
   let rows = 0;

@@ -93,7 +93,6 @@ function ownColumnsOf(row: Row, table: TableLayout): string[] {
 function nodeReader({ builder }: TraceInput, first: Row, path: string): (row: Row) => void {
   const own = ownColumnsOf(first, OPENB_NODES);
   const labelsOf = labelReader(path, { first, own, known: OPENB_NODES.columns }, builder.notes);
-  if (!first.has("gpu")) builder.notes.add("without the column gpu, nodes have no GPUs");
   return (row) => {
     checkAmounts(row, ["gpu"]);
     const count = row.optionalWhole("gpu") ?? 0;

@@ -39,6 +39,7 @@ def treat(cluster, job):
     see(job)
     choice = draw(12)
     if choice == 0:
+        cluster.estimate(job, float("inf") if job.id % 3 == 0 else 1000 * job.id)
         cluster.hold(job)
         kept.append(job)
     elif choice == 1:

@@ -28,6 +28,7 @@ function treat(cluster: Cluster, job: Job): void {
   see(job);
   const choice = draw(12);
   if (choice === 0) {
+    cluster.estimate(job, job.id % 3 === 0 ? Infinity : 1000 * job.id);
     cluster.hold(job);
     kept.push(job);
   } else if (choice === 1) {

@@ -1,0 +1,89 @@
+/** PURE. Charts of one metric against the load, or against a parameter of policies. */
+import { StartupError } from "../../machine/startup_error.ts";
+import type { Comparison } from "../simulation/analysis/compare.ts";
+import { type Figure, figuresOf } from "../simulation/analysis/figures.ts";
+import type { RunResult } from "../simulation/run.ts";
+import type { Estimate } from "../statistics.ts";
+import { nameOf } from "./format_table.ts";
+import type { Chart, Line } from "./line_chart.ts";
+
+/** The comparison of the same policies at one load. */
+export interface LoadPoint {
+  readonly load: number;
+  readonly comparison: Comparison;
+}
+
+/** Errors: throws StartupError if no run has a value of the metric. */
+export function findMetric(name: string, runs: readonly RunResult[]): Figure {
+  const known = figuresOf(runs).filter(({ of }) => runs.some((run) => of(run) !== undefined));
+  const found = known.find((it) => it.name === name);
+  if (found !== undefined) return found;
+  const names = known.map(({ name }) => name).join(", ");
+  throw new StartupError(`the runs have no metric ${name}; they have ${names}`);
+}
+
+function estimatesOf({ figures }: Comparison, metric: Figure): readonly (Estimate | null)[] {
+  return figures.find(({ figure }) => figure.name === metric.name)?.estimates ?? [];
+}
+
+function pointsAt(x: number, estimate: Estimate | null | undefined): Line["points"] {
+  return estimate ? [{ x, y: estimate.mean, low: estimate.low, high: estimate.high }] : [];
+}
+
+function chartOf(metric: Figure, xTitle: string, seeds: number, lines: readonly Line[]): Chart {
+  const title = `${metric.title}, by ${xTitle}${seeds > 1 ? ", with 95 % intervals" : ""}`;
+  return {
+    title,
+    xTitle,
+    yTitle: nameOf(metric),
+    lines,
+    fromZero: metric.unit !== "%",
+    hasMarks: true,
+  };
+}
+
+export function loadCurve(points: readonly LoadPoint[], metric: Figure): Chart {
+  const sorted = points.toSorted((a, b) => a.load - b.load);
+  const { policies, seeds } = points[0].comparison;
+  const lines = policies.map((name, at) => ({
+    name,
+    points: sorted.flatMap((it) => pointsAt(it.load, estimatesOf(it.comparison, metric)[at])),
+  }));
+  return chartOf(metric, "load", seeds, lines);
+}
+
+/** The name of a policy ends with its parameters, as in `mine limit=600 mode=strict`. */
+const NUMERIC_SETTING = / (\w+)=(-?\d[\d.e+-]*)(?= |$)/g;
+
+/** @returns a chart for each parameter with several numeric values, by the parameter's name */
+export function parameterCurves(comparison: Comparison, metric: Figure): Map<string, Chart> {
+  const settings = comparison.policies.flatMap((name) => [...name.matchAll(NUMERIC_SETTING)]);
+  const charts = new Map<string, Chart>();
+  for (const [parameter, own] of Map.groupBy(settings, ([, name]) => name)) {
+    const values = [...new Set(own.map(([, , value]) => Number(value)))].sort((a, b) => a - b);
+    const lines = linesAlong(parameter, values, comparison, metric);
+    if (values.length < 2 || lines.every(({ points }) => points.length === 0)) continue;
+    charts.set(parameter, chartOf(metric, parameter, comparison.seeds, lines));
+  }
+  return charts;
+}
+
+/** A policy without the parameter is a horizontal line. */
+function linesAlong(
+  parameter: string,
+  values: readonly number[],
+  comparison: Comparison,
+  metric: Figure,
+): Line[] {
+  const estimates = estimatesOf(comparison, metric);
+  const variants = comparison.policies.map((policy, at) => {
+    const setting = policy.matchAll(NUMERIC_SETTING).find(([, name]) => name === parameter);
+    const xs = setting ? [Number(setting[2])] : values;
+    const name = setting ? policy.replace(setting[0], "") : policy;
+    return { name, points: xs.flatMap((x) => pointsAt(x, estimates[at])) };
+  });
+  return [...Map.groupBy(variants, ({ name }) => name)].map(([name, own]) => ({
+    name,
+    points: own.flatMap(({ points }) => points).sort((a, b) => a.x - b.x),
+  }));
+}
