@@ -25,7 +25,7 @@ serveRequests<RunPlan | "stop", RunOutcome | void>((request) => {
   if (request === "stop") return stopped.resolve(new StartupError("the run was stopped"));
   return measure(request).then(
     (measurements): RunOutcome => ({ kind: "measured", measurements }),
-    (error): RunOutcome => ({ kind: "failed", reason: reasonOf(error) }),
+    (error): RunOutcome => ({ kind: "failed", reason: reasonOf(error, request) }),
   );
 });
 
@@ -37,8 +37,15 @@ async function measure(plan: RunPlan): Promise<Measurements> {
   return { ...measured, readyMillis: measured.readyMillis - warmUpMillis };
 }
 
-function reasonOf(error: Error): string {
-  if (error instanceof SuppressedError) return reasonOf(error.suppressed);
+function reasonOf(error: Error, plan: RunPlan): string {
+  if (error instanceof SuppressedError) return reasonOf(error.suppressed, plan);
+  const { featureGates = {} } = plan.workload.workload;
+  const gates = Object.keys(featureGates).filter((name) => featureGates[name]);
+  // Without a feature, an object that uses it can be invalid for a reason that does not name it.
+  if (error instanceof ApiError && error.code === 422 && gates.length > 0) {
+    return `the workload needs the features ${gates.join(", ")}, and the API server rejects its ` +
+      `objects: ${error.message}`;
+  }
   const isExpected = [StartupError, ApiError, NotServed, Stalled].some((it) => error instanceof it);
   return isExpected ? error.message : error?.stack ?? String(error);
 }

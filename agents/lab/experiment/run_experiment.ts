@@ -104,10 +104,10 @@ function warningsOf(
   { manifest, experiments }: LoadedExperiment,
   runs: readonly StoredRun[],
 ): Set<string> {
-  return new Set(experiments.flatMap(({ trace, scale }, at) => {
+  return new Set(experiments.flatMap(({ cluster, trace, scale }, at) => {
     const { name, settings } = manifest.workloads[at];
     const own = runs.filter(({ workload }) => workload === name).map(({ result }) => result);
-    const empty = own.length === 0 || "load" in settings
+    const empty = own.length === 0 || cluster || "load" in settings
       ? ""
       : emptyClusterWarning(trace, scale, own, "load: 0.9");
     const lines = [...own.flatMap(({ warnings = [] }) => warnings), ...empty ? [empty] : []];

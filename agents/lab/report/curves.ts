@@ -1,7 +1,7 @@
 /** PURE. Charts of one metric against the load, or against a parameter of policies. */
 import { StartupError } from "../../machine/startup_error.ts";
 import type { Comparison } from "../simulation/analysis/compare.ts";
-import { type Figure, figuresOf } from "../simulation/analysis/figures.ts";
+import { type Figure, figuresOf, METRIC_NAMES } from "../simulation/analysis/figures.ts";
 import type { RunResult } from "../simulation/run.ts";
 import type { Estimate } from "../statistics.ts";
 import { nameOf } from "./format_table.ts";
@@ -11,6 +11,12 @@ import type { Chart, Line } from "./line_chart.ts";
 export interface LoadPoint {
   readonly load: number;
   readonly comparison: Comparison;
+}
+
+/** Errors: throws StartupError unless it is a metric that any workload can have. */
+export function checkMetricName(name: string): void {
+  if (METRIC_NAMES.includes(name)) return;
+  throw new StartupError(`the metric ${name} is not one of ${METRIC_NAMES.join(", ")}`);
 }
 
 /** Errors: throws StartupError if no run has a value of the metric. */

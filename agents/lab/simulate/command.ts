@@ -8,7 +8,7 @@ import {
   tasksOf,
   type WorkloadExperiment,
 } from "../simulation/experiment.ts";
-import { findMetric } from "../report/curves.ts";
+import { checkMetricName, findMetric } from "../report/curves.ts";
 import { writeLoadSweep } from "../report/load_sweep.ts";
 import type { Results } from "../report/results.ts";
 import { tableAsText } from "../report/tables.ts";
@@ -131,6 +131,8 @@ function checkCombinations(options: SimulateOptions, policies: number, loads: nu
   if (options.metric && loads < 2 && !options.parameters?.length) {
     throw new StartupError("--metric needs several values of --load, or a --parameter");
   }
+  // The metrics of a model and of classes are known only after the runs.
+  if (options.metric && !options.model && !options.by) checkMetricName(options.metric);
 }
 
 /** Errors: throws StartupError if the runs lack the metric of the options. */
@@ -189,7 +191,8 @@ async function resultsOf(
   progress.end();
   const replay = runs.find((run) => run.replay)?.replay;
   if (replay) console.error(formatReplay(replay, trace.pods.length).join("\n"));
-  const empty = options.load ? "" : emptyClusterWarning(trace, options.scale, runs, "--load 0.9");
+  const canSetLoad = !options.load && experiment.cluster === undefined;
+  const empty = canSetLoad ? emptyClusterWarning(trace, options.scale, runs, "--load 0.9") : "";
   if (empty !== "") console.error(`warning: ${empty}`);
   if (options.podsCsv) await writePods(options.podsCsv, runs, experiment);
   const moves = options.moved === null ? null : await findMoves(experiment, runs, options.moved);
