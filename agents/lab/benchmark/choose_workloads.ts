@@ -116,7 +116,9 @@ export async function chooseWorkloads(flags: WorkloadFlags): Promise<Choice> {
     return [{ selected, threshold: workload.threshold, assumptions, inputs }];
   });
   if (source !== null) chosen.push(await loadTrace(source, flags));
-  if (chosen.length === 0) throw new StartupError(`--config ${config} has no workload that can run`);
+  if (chosen.length === 0) {
+    throw new StartupError(`--config ${config} has no workload that can run`);
+  }
   return { workloads: chosen, leftOut: unusable };
 }
 

@@ -8,7 +8,7 @@ import type { RunResult } from "../simulation/run.ts";
 import { comparisonTable } from "./comparison_table.ts";
 import { findMetric, loadCurve, parameterCurves } from "./curves.ts";
 import { formatHtml } from "./format_html.ts";
-import { writeLoadSweep } from "./load_sweep.ts";
+import { type LoadResults, writeLoadSweep } from "./load_sweep.ts";
 import { filesIn } from "./write_results.ts";
 
 const NODES = ["sn,cpu_milli,memory_mib", "n,4000,1024"];
@@ -45,7 +45,7 @@ Deno.test("tenants and sizes have their own means, and the bound of the slowdown
 
 Deno.test("several loads give a curve, a table and the lines of all runs", async () => {
   const jobs = ["arrival,duration,cpus", "0,10,4", "100,10,4", "200,10,4"];
-  const points = [];
+  const points: LoadResults[] = [];
   for (const load of [3, 0.5]) {
     points.push({ load, runs: await runsOf(jobs, { load }), skippedRows: 0, command: "" });
   }

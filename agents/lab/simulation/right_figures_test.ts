@@ -227,11 +227,22 @@ Deno.test("manifests with a controller run in a cluster, and exclude the flags o
   const set = `{apiVersion: apps/v1, kind: StatefulSet, metadata: {name: db},
     spec: {replicas: 10, selector: {matchLabels: {app: a}}, template: ${template}}}`;
   const sourceOf = (text: string) =>
-    ({ kind: "manifests", files: [fileOf("all.yaml", [text])], nodes: fileOf("n.csv", CPU_NODES) }) as const;
+    ({
+      kind: "manifests",
+      files: [fileOf("all.yaml", [text])],
+      nodes: fileOf("n.csv", CPU_NODES),
+    }) as const;
   const source = sourceOf(set);
   const { workload: trace, cluster } = await loadInput({ source }, { "--load": null });
   const policy = await findPolicySource("default");
-  const experiment = { trace, cluster, policies: [policy], seeds: [1], demandPercent: null, scale: 1 };
+  const experiment = {
+    trace,
+    cluster,
+    policies: [policy],
+    seeds: [1],
+    demandPercent: null,
+    scale: 1,
+  };
   const result = await runTask(experiment, { policy, seed: 1 });
   // A StatefulSet creates each pod only when the previous one is ready.
   assert.deepEqual([result.pods, result.unschedulable], [3, 1]);

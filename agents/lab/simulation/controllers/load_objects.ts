@@ -113,7 +113,8 @@ function representativeWorkload(
   const pods = timeline.flatMap(({ object }) => {
     const pod = podOf(object);
     if (pod === null) return [];
-    const { replicas, completions, parallelism } = object.spec?.jobTemplate?.spec ?? object.spec ?? {};
+    const { replicas, completions, parallelism } = object.spec?.jobTemplate?.spec ?? object.spec ??
+      {};
     const count = Math.max(0, replicas ?? completions ?? parallelism ?? 1);
     const own = toWorkload([{ object: pod, file: "", line: 0 }], true).pods;
     return own.flatMap((it) => Array<SimulatedPod>(count).fill(it));

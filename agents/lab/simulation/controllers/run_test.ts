@@ -261,7 +261,9 @@ Deno.test("the replacement of a pod on a failed node continues its job", async (
 
 Deno.test("a run ends if a pod tolerates its failed node forever, and waits for a later eviction", async () => {
   const tolerating = (tolerationSeconds?: number) =>
-    job({}, "2h", { tolerations: [{ operator: "Exists", effect: "NoExecute", tolerationSeconds }] });
+    job({}, "2h", {
+      tolerations: [{ operator: "Exists", effect: "NoExecute", tolerationSeconds }],
+    });
   const cronJob = {
     apiVersion: "batch/v1",
     kind: "CronJob",

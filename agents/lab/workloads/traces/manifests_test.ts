@@ -67,8 +67,7 @@ Deno.test("generateName gives each object its own name, which is the same in eac
 });
 
 Deno.test("objects and rows of nodes with the same name are reported", async () => {
-  const jobOf = (more = "") =>
-    objectOf("v1", "Pod", `name: a, ${more}`, `spec: {${CONTAINERS}}`);
+  const jobOf = (more = "") => objectOf("v1", "Pod", `name: a, ${more}`, `spec: {${CONTAINERS}}`);
   const { pods, skipped } = read(jobOf(), jobOf("namespace: default"), jobOf("namespace: other"));
   assert.deepEqual([pods.length, skipped.map(({ line }) => line)], [2, [1]]);
   assert.match(skipped[0].reason, /^Pod a is replaced by line 5/);
