@@ -103,7 +103,7 @@ Deno.test("schedulers are tested against the first one, and a failed one has no 
   assert.match(summary, /first +slow +same +broken \(failed\)\n/);
   assert.match(
     summary,
-    /throughput, pods\/s +49.\d+ \[4\S+, 5\S+\] +24.9\d \[\S+, \S+\] worse +49.\d+ \[\S+, \S+\] n\.s\. +-\n/,
+    /throughput, pods\/s +50.00 \[4\S+, 5\S+\] +24.9\d \[\S+, \S+\] worse +50.00 \[\S+, \S+\] n\.s\. +-\n/,
   );
   assert.doesNotMatch(summary, /GPU/);
   assert.match(files.get("report.html")!, /broken failed: &lt;exited&gt;/);

@@ -105,7 +105,7 @@ Deno.test("names of policies are escaped in tables and pages", () => {
   assert(first.startsWith('"<b>""a"", b",0,5,'));
   const table = formatTable(compare(runs));
   assert.match(table, /GPU allocated % .* ±\d\.\d\d better$/m);
-  assert.doesNotMatch(table, /energy/, "without GPUs, it is only assumed");
+  assert.match(table, /^energy kWh +1 +1 n\.s\.$/m);
   assert.doesNotMatch(table, /preemptions/);
   const full = formatTable(compare(runs), true);
   assert.match(full, /^GPU allocated % .* ±\d\.\d\d +better \d+\.\d +100$/m);
@@ -137,7 +137,7 @@ Deno.test("tables mention that seeds share one workload, and that a policy faile
   assert.doesNotMatch(formatTable(compare(sampled)), /same workload/);
   const broken = sampled.map((run) => run.policy === "b" ? { ...run, problem: "it threw" } : run);
   assert.match(formatTable(compare(broken)), /b \(failed\)/);
-  assert.match(formatTable(compare(broken), true), /^energy kWh +1 +- /m);
+  assert.match(formatTable(compare(broken)), /^energy kWh +1 +-$/m);
   assert.match(formatHtml({ runs: broken, command: "" }), /kWh<\/td><td>1<\/td><td>-</);
   assert.match(formatHtml({ runs: broken, command: "" }), /Policy b failed: it threw/);
   assert.match(formatCsv(broken), /,problem\n[^]*,it threw\n$/);

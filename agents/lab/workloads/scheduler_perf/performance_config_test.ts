@@ -100,7 +100,7 @@ Deno.test("a template has an index, a count and arithmetic, and null is absent",
 
 Deno.test("a template has parameters, comparisons, JSON, and ranges over numbers", () => {
   const text = `{{$count := (or .count 2) | Int}}
-a: [{{range $at := $count}}{{if ge $at (.first | Int)}}{{$at}},{{end}}{{end}}]
+a: [{{range $at := $count}}{{if ge $at ($.first | Int)}}{{$at}},{{end}}{{end}}]
 b: {{(or .list nil) | JSON}}
 c: {{if eq .mode "all"}}{{AddInt (Mod 5 3) .first}}{{end}}`;
   const render = (values: Record<string, unknown>) => objectsOf(text, 1, values)[0];

@@ -282,7 +282,7 @@ Deno.test("scheduler_perf: nodes and pods of its operations", async () => {
     /set --workload to one of its workloads: Spread\/3Nodes, Spread\/900Nodes/,
   );
   const workload = "Spread/900Nodes";
-  await assert.rejects(readTraceFiles(files, { ...WHOLE_TRACE, workload }), /no parameter \$pods/);
+  await assert.rejects(readTraceFiles(files, { ...WHOLE_TRACE, workload }), /no parameter pods/);
   const steady = PERFORMANCE.replace("namespace: main", "steadyState: true\n    duration: 1s");
   await assert.rejects(
     readTraceFiles(
