@@ -1,5 +1,4 @@
 /** Flags of every command that serves the API. Source: kube-apiserver's flags (v1.36) for names. */
-import type { ObjectCheck } from "../apiserver/admission/object_check.ts";
 import {
   type FlagSections,
   flagsOf,
@@ -19,7 +18,7 @@ import {
   single,
 } from "../../store/base/flags/flag_types.ts";
 import type { LocalProgram } from "../api/kinds/pod/local_programs.ts";
-import type { ApiServerConfig, ApiSwitch } from "../apiserver/mod.ts";
+import type { ApiServerConfig, ApiSwitch, ObjectCheck } from "../apiserver/mod.ts";
 import {
   AUDIT_FLAGS,
   type AuditFlags,

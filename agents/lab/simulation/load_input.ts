@@ -6,7 +6,7 @@ import {
   loadWorkload,
   type WorkloadSource,
 } from "../workloads/load_workload.ts";
-import { NeedsCluster } from "../workloads/traces/manifest_kinds.ts";
+import { NeedsCluster } from "../workloads/traces/needs_cluster.ts";
 import type { WorkloadExperiment } from "./experiment.ts";
 
 export interface InputOptions {

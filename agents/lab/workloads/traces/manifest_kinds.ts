@@ -1,6 +1,5 @@
 /** PURE. Classifies the objects of manifests by what a simulation needs for them. */
 import type { KubeObject } from "../../../api/meta.ts";
-import { StartupError } from "../../../machine/startup_error.ts";
 import { builtInKindOf } from "../../sources/built_in_kind.ts";
 
 /** Kinds that create pods, change their requests, or limit their number or their evictions. */
@@ -18,21 +17,6 @@ const ACTIVE_KINDS: ReadonlySet<string> = new Set([
   "RuntimeClass",
   "StatefulSet",
 ]);
-
-/** Manifests that have an effect only in a cluster were read as plain pods. */
-export class NeedsCluster extends StartupError {
-  /** The first object that needs it, such as `Job train`. */
-  readonly object: string;
-
-  constructor({ kind, metadata }: KubeObject) {
-    const object = `${kind} ${metadata.name}`;
-    super(
-      `${object} needs a cluster with controllers, which only balsa simulate and ` +
-        "balsa experiment run start; use plain Pods, or a table of jobs",
-    );
-    this.object = object;
-  }
-}
 
 export function needsCluster(object: KubeObject): boolean {
   return ACTIVE_KINDS.has(builtInKindOf(object));

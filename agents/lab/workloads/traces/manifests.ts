@@ -14,7 +14,8 @@ import { identityOf, type ManifestObject, withDistinctNames } from "../../source
 import { AFTER, parseAfter } from "../dependencies.ts";
 import type { NodeChange, SkippedRow, Workload } from "../../workload.ts";
 import { ManifestSurroundings, SURROUNDING_KINDS } from "./manifest_surroundings.ts";
-import { NeedsCluster, needsCluster, operatorProblemOf } from "./manifest_kinds.ts";
+import { needsCluster, operatorProblemOf } from "./manifest_kinds.ts";
+import { NeedsCluster } from "./needs_cluster.ts";
 import { type GroupedPod, withGangs } from "./pod_groups.ts";
 import { PriorityClasses } from "./priority_classes.ts";
 import { ARRIVAL, readTimes, runMillisOf } from "../../sources/times.ts";
