@@ -65,7 +65,11 @@ export const MEASURE_FLAGS = {
     "",
     "leave the first % of the jobs out of waiting and completion times",
   ],
-  "cool-down": [optional(percent), "", "leave the last % of the jobs out of waiting and completion times"],
+  "cool-down": [
+    optional(percent),
+    "",
+    "leave the last % of the jobs out of waiting and completion times",
+  ],
   "by": [
     optional(choice(CLASSINGS)),
     "",

@@ -1,6 +1,13 @@
 /** Tests of the addresses and the configuration of hollow nodes. */
 import assert from "node:assert/strict";
-import { HOLLOW_DEFAULTS, hollowNode, nodeAddress, podPrefix, podPrefixOf, validateHollowConfig } from "./plan_hollow.ts";
+import {
+  HOLLOW_DEFAULTS,
+  hollowNode,
+  nodeAddress,
+  podPrefix,
+  podPrefixOf,
+  validateHollowConfig,
+} from "./plan_hollow.ts";
 
 Deno.test("hollow: addresses are unique for 100,000 nodes", () => {
   const count = 100_000;
