@@ -69,7 +69,7 @@ systemTest("a mistake in Python is reported with its line", ["python"], () => {
       schedule("cluster.first().estimate_millis = 1"),
       /estimate_millis of a job is read-only.*line 3/,
     ],
-    [schedule("cluster.first().mine = 1; cluster.start_fitting()"), /^$/],
+    [schedule("for job in cluster.pending(): job.mine = 1\n    cluster.start_fitting()"), /^$/],
     [schedule("yield"), /^schedule must not be async or a generator$/],
     [schedule("sys.exit(3)"), /^SystemExit: 3 \(it.py, line 3/],
     [schedule("os._exit(0)"), /^schedule failed: its process has exited/],

@@ -277,10 +277,8 @@ systemTest(
       ];
       const virtual = ["benchmark", "--time=virtual", "--out", directory];
       const cases = [
-        [
-          ["simulate", "--sample=1", "--machines=4", "--duration=1s"],
-          /--sample [^]*--machines [^]*--duration /,
-        ],
+        [["simulate", "--sample=1", "--machines=4"], /--sample [^]*--machines /],
+        [["simulate", "--duration=1s"], /--duration needs manifests with a controller/],
         [virtual, /job-1 requests a share of a GPU[^]*--whole-gpus/],
         [[...virtual, "--whole-gpus", "--scheduler=srtf"], /srtf decides by run times/],
       ] as const;
