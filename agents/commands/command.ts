@@ -29,6 +29,8 @@ interface Definition<Sections extends FlagSections> {
    * CONFIG_FLAGS, or the installed server's settings for a command with `-d`.
    */
   readonly configuration?: (args: readonly string[]) => Promise<Configuration>;
+  /** See `ParseOptions`. It is for commands whose results would not show that an input was dropped. */
+  readonly rejectsRepeats?: true;
   /** @returns problems of flags in combination */
   readonly check?: (flags: FlagValues<Sections>) => readonly string[] | Promise<readonly string[]>;
   /**
@@ -68,7 +70,8 @@ export type CommandList = Readonly<Record<string, Entry>>;
 export function defineCommand<const Sections extends FlagSections>(
   definition: Definition<Sections>,
 ): Command {
-  const { description, sections, operands = [], check = () => [], run } = definition;
+  const { description, sections, operands = [], check = () => [], run, rejectsRepeats } =
+    definition;
   const usesCluster = Object.values<FlagTable>(sections).some((table) => "data-dir d" in table);
   const { configuration = usesCluster ? installedFlags : () => NOTHING_CONFIGURED } = definition;
   const isConfigurable = Object.values<FlagTable>(sections).includes(CONFIG_FLAGS);
@@ -78,6 +81,7 @@ export function defineCommand<const Sections extends FlagSections>(
       : await configuration(args);
   const optionsOf = ({ values }: Configuration): ParseOptions => ({
     operands,
+    rejectsRepeats,
     environment: (name) => values.get(name)?.texts,
   });
   const read = async (

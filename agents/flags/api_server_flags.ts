@@ -18,7 +18,7 @@ import {
   single,
 } from "../../store/base/flags/flag_types.ts";
 import type { LocalProgram } from "../api/kinds/pod/local_programs.ts";
-import type { ApiServerConfig, ApiSwitch } from "../apiserver/mod.ts";
+import type { ApiServerConfig, ApiSwitch, ObjectCheck } from "../apiserver/mod.ts";
 import {
   AUDIT_FLAGS,
   type AuditFlags,
@@ -130,6 +130,7 @@ export interface SecurityConfig {
   readonly admissionFile: string | null;
   /** Containers that run as programs of this machine. */
   readonly localPrograms?: readonly LocalProgram[];
+  readonly objectCheck?: ObjectCheck;
   /** Public keys that verify service account tokens, in addition to the signing key. */
   readonly tokenKeyFiles: readonly string[];
   /** `iss` of service account tokens; an OpenID Connect provider must not use them. */

@@ -117,8 +117,8 @@ Deno.test("checkpoints, restarts and migrations delay the end of a job", () => {
     [evict, lose, 135],
     [migrate, lose, 135],
     [evict, { ...lose, checkpointEveryMillis: 10_000 }, 105],
-    // At half speed, 17.5 s of work are done after 35 s, and 10 s are saved.
-    [evict, { ...lose, checkpointEveryMillis: 10_000, checkpointMillis: 10_000 }, 215],
+    // After 35 s, the second checkpoint is incomplete. The other 90 s of work need eight more.
+    [evict, { ...lose, checkpointEveryMillis: 10_000, checkpointMillis: 10_000 }, 205],
   ] as const;
   for (const [policy, costs, seconds] of cases) {
     const { result } = record(policy, NODES, ONE, { costs });
@@ -443,4 +443,26 @@ Deno.test("a gang of unequal pods that fits starts under every built-in policy",
     const result = run({ workload: { nodes, pods }, policy, seed: 1, typicalPods: [] });
     assert.deepEqual([result.unschedulable, result.completionSeconds.most], [0, 9], policy.name);
   }
+});
+
+Deno.test("reservations use the estimates that a policy sets, of pending and running jobs", () => {
+  const jobs = [
+    { name: "running", at: 0, seconds: 100, cpus: 2 },
+    { name: "wide", at: 1, seconds: 10, cpus: 4 },
+    { name: "small", at: 2, seconds: 150, cpus: 2 },
+  ];
+  const startOfSmall = (id: number, millis: number) => {
+    const policy: QueuePolicy = {
+      schedule(cluster) {
+        if (cluster.nowMillis === 2000) cluster.estimate(cluster.job(id)!, millis);
+        const head = cluster.first();
+        if (head !== undefined && !cluster.start(head)) cluster.reserve(head);
+        cluster.startFitting();
+      },
+    };
+    return record(policy, [nodeOf("n", 4, 0)], jobs).history.small[0];
+  };
+  assert.equal(startOfSmall(2, 150_000), "110 n");
+  assert.equal(startOfSmall(2, 50_000), "2 n");
+  assert.equal(startOfSmall(0, 200_000), "2 n");
 });

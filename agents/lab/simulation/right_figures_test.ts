@@ -12,6 +12,8 @@ import { WHOLE_TRACE } from "../../../tests/support/trace_files.ts";
 import { compare } from "./analysis/compare.ts";
 import { metricsOf } from "./analysis/figures.ts";
 import { loadWorkload } from "../workloads/load_workload.ts";
+import { runTask } from "./experiment.ts";
+import { loadInput } from "./load_input.ts";
 import { findPolicySource } from "./policies/load_policy.ts";
 import { SeededRandom } from "../random.ts";
 import { chartsOf } from "../report/charts.ts";
@@ -106,7 +108,8 @@ Deno.test("counts of nodes, limits of gangs and costs of checkpoints apply, or a
   assert.equal(await makespanOf(GPU_NODE, gang("10")), 10);
   await assert.rejects(makespanOf(GPU_NODE, gang("")), /line 3: time_limit differs from job-1/);
   const checkpointCost = 1000;
-  assert.equal(await makespanOf(GPU_NODE, jobs, { checkpointCost, checkpointEvery: 10_000 }), 330);
+  assert.equal(await makespanOf(GPU_NODE, jobs, { checkpointCost, checkpointEvery: 10_000 }), 327);
+  assert.equal(await makespanOf(GPU_NODE, jobs, { checkpointCost, checkpointEvery: 101_000 }), 300);
   await assert.rejects(makespanOf(GPU_NODE, jobs, { checkpointCost }), /set --checkpoint-every/);
   const evicted = [`${jobs[0]},priority`, "0,100,8,0", "50,10,8,1"];
   const saving = { checkpointCost, onEviction: "save", policies: ["srtf"] } as const;
@@ -218,51 +221,38 @@ Deno.test("energy is shown only for known models of GPUs", async () => {
   for (const model of ["H100", ""]) assert.equal(await energyOf(model), undefined);
 });
 
-Deno.test("objects of manifests have their effect in a cluster, or are rejected", async () => {
-  const jobOf = (
-    metadata: string,
-    spec: string,
-    duration = "",
-    pod = "",
-  ) => `{apiVersion: batch/v1, kind: Job, metadata: {${metadata}}, spec: {${spec} template: {
-      metadata: {annotations: {${duration && `balsa.dev/duration: ${duration}`}}},
-      spec: {${pod} containers: [{name: c, resources: {requests: {cpu: "4"}}}]}}}}`;
-  const simulate = async (...objects: string[]) => {
-    const files = [fileOf("all.yaml", objects.map((it) => `---\n${it}`))];
-    return metricsOf(
-      (await runSource({ kind: "manifests", files, nodes: fileOf("n.csv", CPU_NODES) }))[0],
-    );
+Deno.test("manifests with a controller run in a cluster, and exclude the flags of plain pods", async () => {
+  const template = `{metadata: {labels: {app: a}},
+    spec: {containers: [{name: c, image: i, resources: {requests: {cpu: "20"}}}]}}`;
+  const set = `{apiVersion: apps/v1, kind: StatefulSet, metadata: {name: db},
+    spec: {replicas: 10, selector: {matchLabels: {app: a}}, template: ${template}}}`;
+  const sourceOf = (text: string) =>
+    ({
+      kind: "manifests",
+      files: [fileOf("all.yaml", [text])],
+      nodes: fileOf("n.csv", CPU_NODES),
+    }) as const;
+  const source = sourceOf(set);
+  const { workload: trace, cluster } = await loadInput({ source }, { "--load": null });
+  const policy = await findPolicySource("default");
+  const experiment = {
+    trace,
+    cluster,
+    policies: [policy],
+    seeds: [1],
+    demandPercent: null,
+    scale: 1,
   };
-  const short = jobOf("name: short", "", "10s");
-  const map = "{apiVersion: v1, kind: ConfigMap, metadata: {name: m}}";
-  const held = jobOf("name: held", "suspend: true,", "1000s");
-  assert.equal((await simulate(short, held, map)).makespan_seconds, 10);
-  assert.equal((await simulate(jobOf("name: j", "completions: 100,"))).unschedulable_pods, 0);
-  const twins = await simulate(
-    jobOf("name: train, namespace: a", "completions: 10,", "10s"),
-    jobOf(
-      "name: train, namespace: b, annotations: {balsa.dev/arrival: 1000s}",
-      "completions: 2,",
-      "10s",
-    ),
-  );
-  assert.equal(twins.makespan_seconds, 1020);
-  const limited = (spec: string) => jobOf("name: j", spec, "1000s", "activeDeadlineSeconds: 100,");
-  assert.equal((await simulate(limited("backoffLimit: 0,"))).makespan_seconds, 100);
+  const result = await runTask(experiment, { policy, seed: 1 });
+  // A StatefulSet creates each pod only when the previous one is ready.
+  assert.deepEqual([result.pods, result.unschedulable], [3, 1]);
   await assert.rejects(
-    simulate(limited("")),
-    /Job j has pods that fail, and needs --with-controllers/,
+    loadInput({ source }, { "--load": 0.9 }),
+    /--load needs all pods at the start, but StatefulSet db needs a cluster/,
   );
-  for (
-    const type of ["apps/v1, kind: DaemonSet", "v1, kind: LimitRange", "v1, kind: ResourceQuota"]
-  ) {
-    await assert.rejects(
-      simulate(short, `{apiVersion: ${type}, metadata: {name: x}}`),
-      /x needs --with-controllers/,
-    );
-  }
-  const foreign = short.replace("batch/v1", "batch.volcano.sh/v1alpha1");
-  await assert.rejects(simulate(short, foreign), /creates pods through an operator/);
+  await assert.rejects(loadWorkload(source), /StatefulSet db needs a cluster with controllers/);
+  const foreign = sourceOf(set.replace("apps/v1", "apps.kruise.io/v1beta1"));
+  await assert.rejects(loadInput({ source: foreign }, {}), /creates pods through an operator/);
 });
 
 Deno.test("a configuration with two profiles is rejected", () =>
@@ -432,4 +422,30 @@ Deno.test("pods that ran before a recording count in no waiting or completion ti
   const metrics = metricsOf(await simulateTrace({ ...trace, pods, isRecorded: true }, "default"));
   const { waiting_mean_seconds: waiting, job_waiting_mean_seconds: ofJobs } = metrics;
   assert.deepEqual([waiting, ofJobs, metrics.completion_mean_seconds], [5, 5, 15]);
+});
+
+Deno.test("best-fit and worst-fit distinguish small nodes", async () => {
+  const nodes = (cpus: number, count: number) => [
+    "sn,cpu_milli,memory_mib,count",
+    `n,${1000 * cpus},65536,${count}`,
+  ];
+  const head = "arrival,duration,cpus";
+  const tiny = [head, ...Array(300).fill("0,100,0.2")];
+  const runs = await simulateFiles(nodes(2, 100), tiny, { policies: ["best-fit", "worst-fit"] });
+  assert.deepEqual(runs.map((it) => it.nodes_used), [30, 100]);
+  const pairs = [head, "0,100,5.5", "0,100,6", "0,100,1.5", "0,100,2.5"];
+  assert.equal(await makespanOf(nodes(8, 2), pairs, { policies: ["best-fit"] }), 100);
+});
+
+Deno.test("a column user and JobIDs that sacct has cut off are rejected", async () => {
+  const users = ["arrival,duration,cpus,user", "0,10,1,a"];
+  await assert.rejects(makespanOf(CPU_NODES, users), /column user .* rename it to tenant/);
+  const tasks = (ids: readonly string[]) => [
+    "JobID|JobIDRaw|Submit|Elapsed|NCPUS",
+    ...ids.map((id) => `${id}|2026-03-02T08:00:00|01:00:00|64`),
+  ];
+  const cut = tasks(["48211907_10+|", "48211907_10+|"]);
+  await assert.rejects(simulateLog("sacct.txt", cut, GPU_NODE), /JobID 48211907_10\+ is cut off/);
+  const raw = tasks(["48211907_10+|1", "48211907_10+|2"]);
+  assert.equal((await simulateLog("sacct.txt", raw, GPU_NODE))[0].makespan_seconds, 7200);
 });

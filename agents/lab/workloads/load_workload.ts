@@ -62,8 +62,9 @@ export async function loadWorkload(
   checkSkipped(loaded.skipped);
   if (missing !== "") throw emptyWorkload(source, missing, loaded.skipped);
   const skippedRows = source.kind === "trace" ? loaded.skipped.length : 0;
+  const canLackPods = source.kind === "trace" || source.kind === "recording";
   const workload = {
-    ...withSlices(withWholeGpus(checkDependencies(loaded.workload, source.kind === "trace"))),
+    ...withSlices(withWholeGpus(checkDependencies(loaded.workload, canLackPods))),
     ...skippedRows > 0 && { skippedRows },
   };
   if (quotas === null) return { ...loaded, workload };
@@ -221,7 +222,7 @@ async function workloadOf(client: ListingClient): Promise<Workload> {
   const all = pods.filter((pod) => !isFinished(pod)).map((pod) => {
     const { template: { spec }, group } = rowOf(pod, true);
     const name = `${pod.metadata.namespace}/${pod.metadata.name}`;
-    return { pod: { name, spec, arrivalMillis: 0, durationMillis: null }, group, wave: 0 };
+    return { pod: { name, spec, arrivalMillis: 0, durationMillis: null }, group };
   });
   const groups = all.some(({ group }) => group !== "") ? await read<PodGroup>(podGroups) : [];
   const policies = new Map(

@@ -87,11 +87,19 @@ export class Jobs {
 
   /** @returns false if the running job has that speed */
   setSpeed(job: JobRecord, speed: number): boolean {
-    const progress = withSpeed(job.progress, this.#now, speed, this.#costsOf(job));
+    const progress = withSpeed(job.progress, this.#now, speed);
     if (progress === job.progress) return false;
     job.progress = progress;
     this.allocator.postpone(job.allocations, this.#now + this.#lengthOf(job, progress));
     return true;
+  }
+
+  setEstimate(job: JobRecord, millis: number): void {
+    this.allocator.reservations.cancel(job);
+    this.#update(job, () => {
+      job.estimateMillis = millis;
+    });
+    this.allocator.postpone(job.allocations, this.#now + this.#lengthOf(job, job.progress));
   }
 
   dequeue(job: JobRecord): void {
@@ -162,6 +170,8 @@ export class Jobs {
       this.allocator.withdraw(job.allocations);
       this.allocator.restore(allocations);
       this.#update(job, () => Object.assign(job, { allocations, progress, startNumber }));
+      if (job.estimateMillis === job.input.estimateMillis) continue;
+      this.allocator.postpone(allocations, this.#now + this.#lengthOf(job, progress));
     }
     if (unchanged.size === 0 || this.#running === null) return;
     this.#running = new Set([...this.#running].sort((a, b) => a.startNumber - b.startNumber));
@@ -371,10 +381,10 @@ export class Jobs {
   }
 
   /** It is positive, so that a job always occupies the moment of its start. */
-  #lengthOf({ input }: JobRecord, progress: Progress, fromMillis = this.#now): number {
+  #lengthOf({ estimateMillis }: JobRecord, progress: Progress, fromMillis = this.#now): number {
     return Math.max(
       1,
-      finishOf(progress, Math.min(input.estimateMillis, UNKNOWN_MILLIS)) - fromMillis,
+      finishOf(progress, Math.min(estimateMillis, UNKNOWN_MILLIS)) - fromMillis,
     );
   }
 

@@ -1,5 +1,5 @@
 /**
- * Tests that `simulate`, `simulate --with-controllers` and `benchmark --time virtual` give the same
+ * Tests that `simulate` on a table, `simulate` with controllers and `benchmark --time virtual` give the same
  * results for the default scheduler, under the same names, if it has to choose among victims.
  */
 import assert from "node:assert/strict";
@@ -82,7 +82,7 @@ async function assertOneAnswer(directory: string, gpus: readonly number[], jobs:
     return readRows(join(directory, "tables/runs.csv"))[0];
   };
   const simulated = await simulate(...pods);
-  const controlled = await simulate(...manifests, "--with-controllers");
+  const controlled = await simulate(...manifests);
   const { code, runs: [{ metrics }], stderr } = await benchmark(
     directory,
     ...nodes,
@@ -277,10 +277,8 @@ systemTest(
       ];
       const virtual = ["benchmark", "--time=virtual", "--out", directory];
       const cases = [
-        [
-          ["simulate", "--sample=1", "--machines=4", "--duration=1s"],
-          /--sample [^]*--machines [^]*--duration /,
-        ],
+        [["simulate", "--sample=1", "--machines=4"], /--sample [^]*--machines /],
+        [["simulate", "--duration=1s"], /--duration needs manifests with a controller/],
         [virtual, /job-1 requests a share of a GPU[^]*--whole-gpus/],
         [[...virtual, "--whole-gpus", "--scheduler=srtf"], /srtf decides by run times/],
       ] as const;

@@ -6,15 +6,10 @@ import { FIGURES, WASTE_IMPROVES_MEANS } from "../../simulation/analysis/figures
 import { locatePolicy, withParameters } from "../../simulation/policies/load_policy.ts";
 import type { Sampling } from "../../workloads/changes/resample.ts";
 import { POLICIES } from "../../simulation/policies/policies.ts";
+import { defaultMetric } from "../../simulation/analysis/default_metric.ts";
 import { runSeed } from "../../simulation/run.ts";
 import { type Estimate, estimate, meanOf } from "../../statistics.ts";
-import {
-  defaultMetric,
-  directionOf,
-  type Experiment,
-  loadEntry,
-  printNotes,
-} from "../experiment_file.ts";
+import { directionOf, type Experiment, loadPlainEntry, printNotes } from "../experiment_file.ts";
 import {
   type Limits,
   type Metrics,
@@ -115,7 +110,7 @@ async function loadWorkloads({ experiment, heldOut }: EvaluateOptions): Promise<
         `workload ${entry.name} has a demand, so its times have no meaning; set --metric to another one`,
       );
     }
-    const sampling = await loadEntry(entry, experiment.seeds);
+    const sampling = await loadPlainEntry(entry, experiment.seeds);
     printNotes({ ...sampling.trace, name: entry.name });
     const hasEnds = !entry.demand && sampling.trace.pods.some((it) => it.durationMillis !== null);
     if (hasEnds && FIGURES.some((it) => it.name === experiment.metric && it.improvesWithWaste)) {

@@ -8,7 +8,7 @@ import type { Job, Pod } from "../../../api/types.ts";
 import { encodeSpec, isFinished } from "../../../kube_scheduler/encode.ts";
 import { gpuDemandIn } from "../../../../scheduler/mod.ts";
 import { type JobResult, jobResultOf } from "../analysis/job_results.ts";
-import { runMillisOf } from "../../workloads/traces/need_of_controllers.ts";
+import { runMillisOf } from "../../sources/times.ts";
 
 /** The part of a history that a replacement continues. NaN = it has not happened. */
 interface Times {
@@ -81,13 +81,17 @@ export class PodHistory {
   /** @param jobs the cluster's Jobs; the pods that they have yet to create are unfinished */
   result(jobs: readonly Job[]): JobResult {
     const column = (of: (times: Times) => number) => Float64Array.from(this.#times, of);
-    const { pods: _, ...result } = jobResultOf(this.#times, {
-      arrivalMillis: column((it) => it.arrivalMillis),
-      startMillis: column((it) => it.startMillis),
-      endMillis: column((it) => it.endMillis),
-      waitedMillis: column((it) => it.waitedMillis),
-      stops: new Uint32Array(this.count),
-    }, this.#lost);
+    const { pods: _, ...result } = jobResultOf(
+      { pods: this.#times },
+      {
+        arrivalMillis: column((it) => it.arrivalMillis),
+        startMillis: column((it) => it.startMillis),
+        endMillis: column((it) => it.endMillis),
+        waitedMillis: column((it) => it.waitedMillis),
+        stops: new Uint32Array(this.count),
+      },
+      this.#lost,
+    );
     const byOwner = Map.groupBy(this.#times, ({ owner }) => owner);
     let uncreated = 0;
     for (const job of jobs) {

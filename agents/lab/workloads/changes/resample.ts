@@ -7,6 +7,7 @@
 import { linkedGroups } from "../dependencies.ts";
 import { type EstimateFactors, withEstimates } from "./estimates.ts";
 import type { ModelSource } from "../model_source.ts";
+import { type Margins, withMargins } from "./measured_jobs.ts";
 import { SeededRandom } from "../../random.ts";
 import { type JobWindow, withWindow } from "./window.ts";
 import {
@@ -67,7 +68,8 @@ function demandOf(pods: readonly SimulatedPod[]): number {
   return pods.reduce((sum, pod) => sum + gpuMilliOf(pod), 0);
 }
 
-function copyOf({ firstNode: _, ...pod }: SimulatedPod, copy: number): SimulatedPod {
+/** A pod of another copy of its job, which depends on the other pods of that copy. */
+export function copyOf({ firstNode: _, ...pod }: SimulatedPod, copy: number): SimulatedPod {
   const { name, gang, controller, after } = pod;
   const rename = (name: string) => `${name}-copy-${copy}`;
   return {
@@ -80,7 +82,7 @@ function copyOf({ firstNode: _, ...pod }: SimulatedPod, copy: number): Simulated
 }
 
 /** How a seed makes its workload of a trace. */
-export interface Sampling {
+export interface Sampling extends Margins {
   readonly trace: Workload;
   /**
    * GPUs to request, % of all: pods are sampled from the trace until then; null = use the trace
@@ -102,7 +104,7 @@ export function workloadOf(sampling: Sampling, seed: number): Workload {
   const { trace, demandPercent, estimates, window } = sampling;
   if (demandPercent !== null) return resample(trace, demandPercent, seed);
   const workload = scale(window ? withWindow(trace, window, seed) : trace, sampling.scale, seed);
-  return estimates ? withEstimates(workload, estimates, seed) : workload;
+  return withMargins(estimates ? withEstimates(workload, estimates, seed) : workload, sampling);
 }
 
 /** Multiplies the pods: each arrives `factor` times on average. Copies keep its times. */
