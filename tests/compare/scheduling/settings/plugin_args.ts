@@ -264,6 +264,10 @@ function storageScore(...scores: number[]): Settings {
   return withArgs("VolumeBinding", { shape: shapeOf(...scores) }, { score: only("VolumeBinding") });
 }
 
+function withoutReason([decision]: readonly Decision[]): Decision {
+  return decision === "SchedulerError" || decision === "Unschedulable" ? "given up" : decision;
+}
+
 const NEVER_READY = { bindingConditions: ["Ready"], bindingFailureConditions: ["Failed"] };
 
 const OTHERS: readonly Case[] = [
@@ -294,9 +298,11 @@ const OTHERS: readonly Case[] = [
   {
     field: "DynamicResources.filterTimeout",
     objects: [node("b"), ...podWithDevice()],
+    // The reason is SchedulerError in 1.37, and Unschedulable in 1.34 and here.
+    summarize: withoutReason,
     variants: [
       [withArgs("DynamicResources", { filterTimeout: "0s" }), "b"],
-      [withArgs("DynamicResources", { filterTimeout: "1ns" }), "Unschedulable"],
+      [withArgs("DynamicResources", { filterTimeout: "1ns" }), "given up"],
     ],
   },
   {
@@ -304,7 +310,7 @@ const OTHERS: readonly Case[] = [
     sinceMinor: 36,
     objects: [node("b"), ...podWithDevice(NEVER_READY)],
     // The reason alternates, because the claim is allocated and given up again and again.
-    summarize: ([it]) => it === "SchedulerError" || it === "Unschedulable" ? "given up" : it,
+    summarize: withoutReason,
     variants: [
       [{}, "waiting"],
       [withArgs("DynamicResources", { bindingTimeout: "1s" }), "given up"],
