@@ -6,7 +6,7 @@ import { ASSETS, BUNDLES, bundleUi } from "./build.ts";
 import { uiFile } from "../../apiserver/http/ui_files.ts";
 import { SOURCES } from "../../machine/start_command.ts";
 
-const [MAX_FIRST_BYTES, MAX_BYTES] = [70_000, 300_000];
+const [MAX_FIRST_BYTES, MAX_BYTES] = [75_000, 310_000];
 const NODE_IMPORT = /(from|import)"node:/;
 /** The parts that are loaded on demand; no page needs two of them. */
 const PARTS = [["scheduler.js"], ["editor.js", "yaml.js"], ["terminal.js", "terminal.css"]];
@@ -27,7 +27,7 @@ Deno.test("bundling and compressing the scheduler do not block the thread", asyn
   assert.ok(script.includes("NodeResourcesFit") && !NODE_IMPORT.test(script));
 });
 
-Deno.test("the first page needs less than 70 kB, and with any part on demand less than 300 kB", async () => {
+Deno.test("the first page needs less than 75 kB, and with any part on demand less than 310 kB", async () => {
   const page = await uiFile("")!;
   const html = brotliDecompressSync(page.bytes).toString();
   const names = [...html.matchAll(/(?:src|href)="([^"]+)"/g)].map(([, name]) => name);

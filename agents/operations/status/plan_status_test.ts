@@ -199,7 +199,7 @@ Deno.test("a StatefulSet whose pod can't terminate on a failed node is a problem
     "db-0 is replaced only when node lost returns or is deleted",
   ]);
   assert.deepEqual(problemsOf("StatefulSet", "one"), ["StatefulSet default/db: no pod ready"]);
-  assert.deepEqual(problemsOf("ReplicaSet", "lost"), []);
+  assert.deepEqual(problemsOf("ReplicaSet", "lost"), ["ReplicaSet default/db: no pod ready"]);
 });
 
 Deno.test("a new server needs no snapshot yet", () => {

@@ -8,7 +8,7 @@ import { TIMEOUT, until } from "../../until.ts";
 import { violationsOf } from "./accessibility.ts";
 import { objectOf, type Operator, operatorTest, pageText } from "./operator.ts";
 
-const DONE = /Done\s+Drain Node \S+ The node is drained/;
+const DONE = /Done\s+Drain Node \S+ The node was drained/;
 
 /** Their replacements stay pending, so that no budget recovers. */
 async function runOn(kubectl: Kubectl, node: string, names: readonly string[]): Promise<void> {

@@ -28,6 +28,10 @@ for (const count of [100, 5_000]) {
             await shows(page, /Scores|WebAssembly/);
             const text = await page.$eval(".explain", (it) => (it as HTMLElement).innerText);
             assert.match(text, new RegExp(`Scores 2\\s[^]*Rejected nodes ${count - 2}\\s`));
+            await kubectl.ok("run anywhere --image=x");
+            await visit(page, "#/explain/default/anywhere?state=now");
+            await shows(page, /Scores \d{3}/);
+            if (count > 200) await shows(page, `${count - 200} further nodes are not shown.`);
             const { stdout } = await balsa(
               "explain",
               "pod/web",

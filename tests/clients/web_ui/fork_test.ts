@@ -2,9 +2,13 @@
 import assert from "node:assert/strict";
 import { join } from "node:path";
 import type { Page } from "puppeteer-core";
+import { runHollowNodes } from "../../../agents/hollow/run.ts";
+import { systemClock } from "../../../agents/machine/clock.ts";
 import { freePort } from "../../free_port.ts";
 import { untilPasses } from "../../until.ts";
 import { violationsOf } from "./accessibility.ts";
+import { paste } from "./operator.ts";
+import { startBareKubernetes } from "../../system/bare_kubernetes.ts";
 import { click, press, shows, visit, withBrowser } from "../../system/browser.ts";
 import {
   BALSA,
@@ -74,6 +78,7 @@ async function forks(page: Page): Promise<void> {
   await shows(fork, /web\s+3\/3\s+3\s+3\s+20h/);
   await fork.close();
   await page.bringToFront();
+  page.once("dialog", (dialog) => void dialog.accept());
   await press(page, "Discard");
   await page.waitForSelector("td", { hidden: true });
 }
@@ -144,4 +149,48 @@ systemTest(
       assert.deepEqual(files(), []);
       await Deno.remove(dataDir, { recursive: true });
     }),
+);
+
+systemTest(
+  "balsa ui shows and forks a real Kubernetes",
+  [
+    "chromium",
+    "kubectl-1.36",
+    "kube-apiserver",
+    "kube-controller-manager",
+    "kube-scheduler",
+    "etcd-3.5",
+  ],
+  async () => {
+    await using stack = new AsyncDisposableStack();
+    const real = await startBareKubernetes({
+      "kube-scheduler": [],
+      "kube-controller-manager": ["--controllers=deployment,replicaset"],
+    });
+    stack.defer(() => real.stop());
+    const hollow = runHollowNodes({
+      client: real.client,
+      clock: systemClock,
+      config: { nodes: 3 },
+    });
+    stack.defer(() => hollow.stop());
+    const directory = await Deno.makeTempDir();
+    stack.defer(() => Deno.remove(directory, { recursive: true }));
+    const way = { ...BALSA, env: { XDG_STATE_HOME: directory } };
+    const ui = await startBalsa(["ui", "--kubeconfig", real.kubeconfigs.admin], [], way);
+    stack.defer(() => checkStop(ui));
+    await withBrowser(async (page) => {
+      await page.goto(linkOf(ui));
+      await shows(page, "Nodes 3");
+      await visit(page, "#/create");
+      await paste(page, deploymentOf("web", 2, asking(1)));
+      await press(page, "Apply");
+      await shows(page, "Deployment web created");
+      await visit(page, "#/overview");
+      await shows(page, /2 Running[^]*No node or pod needs attention/);
+      await forks(page);
+      await visit(page, "#/list/deployments");
+      await shows(page, /web\s+2\/2/);
+    });
+  },
 );

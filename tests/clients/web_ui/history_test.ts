@@ -144,6 +144,8 @@ async function pastIsServed(cluster: TestCluster, revision: string, token: strin
     await shows(page, "There are no Pods in the namespace default.");
     await visit(page, `#/list/secrets?at=${revision}`);
     await shows(page, "The history on disk has no Secrets.");
+    await visit(page, `#/object/secrets/default/db?at=${revision}`);
+    await shows(page, /Secret default\/db\s+The store .* The history on disk has no Secrets./);
   });
 }
 

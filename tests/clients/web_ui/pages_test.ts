@@ -321,7 +321,7 @@ systemTest(
           `get pods -A --field-selector spec.nodeName=${name}`,
           (text) => !text.includes("web-"),
         );
-        await shows(page, `Drain Node ${name}: The node is drained`);
+        await shows(page, `Drain Node ${name}: The node was drained`);
         await shows(page, /Uncordon[^]*Cordoned/);
         assert.equal(await page.$("button::-p-text(Cordon)"), null);
       })),

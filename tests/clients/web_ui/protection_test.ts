@@ -56,7 +56,7 @@ async function drainAsks(page: Page, kubectl: Kubectl): Promise<void> {
   await click(page, "dialog input[name=data]");
   await click(page, "dialog button.main");
   await kubectl.until(pods, (text) => /^pod\/agent-\S+\s*$/.test(text));
-  await shows(page, "The node is drained");
+  await shows(page, "The node was drained");
 }
 
 async function signOutEnds(page: Page): Promise<void> {

@@ -5,7 +5,7 @@ import { click, press, shows, visit } from "../../system/browser.ts";
 import { BALSA, startBalsa } from "../../system/cluster.ts";
 import { checkStop } from "../../system/tools.ts";
 import { deploymentOf, linkOf } from "../../system/web_ui_helpers.ts";
-import { objectOf, open, type Operator, operatorTest, pageText } from "./operator.ts";
+import { objectOf, open, openFork, type Operator, operatorTest, pageText } from "./operator.ts";
 
 const LEASES = "leases -n kube-system";
 
@@ -90,21 +90,6 @@ async function stringsStayStrings({ kubectl, page }: Operator): Promise<void> {
   await kubectl.ok("delete configmap flags");
   await kubectl.ok("apply -f -", text.replace(/^ +resourceVersion:.*\n/m, ""));
   assert.deepEqual((await objectOf(kubectl, "configmap/flags")).data, data);
-}
-
-/** Creates a fork of the cluster that a page shows, and opens it in a new tab. */
-async function openFork(page: Page, name: string): Promise<Page> {
-  await visit(page, "#/forks");
-  await page.locator("input[placeholder=name]").fill(name);
-  await click(page, "form.bar:has(h1) button.main");
-  const known = new Set(page.browser().targets());
-  await click(page, `::-p-xpath(//tr[td/b="${name}"]//button[.="Open"])`);
-  const target = await page.browser()
-    .waitForTarget((it) => !known.has(it) && it.url().includes("/ui/"));
-  const fork = await target.asPage();
-  fork.setDefaultTimeout(page.getDefaultTimeout());
-  await shows(fork, new RegExp(`fork ${name}[^]*Nodes 3`));
-  return fork;
 }
 
 async function signOutEndsForks(page: Page, name: string): Promise<void> {

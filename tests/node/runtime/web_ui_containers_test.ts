@@ -85,7 +85,7 @@ async function drainWaitsForBudget(page: Page, kubectl: Kubectl, node: string): 
   const kept = (await kubectl.ok(pods)).trim();
   assert.equal(await kubectl.ok(`exec ${kept} -- cat /tmp/index.html`), "<h1>from the pod</h1>\n");
   await kubectl.ok('patch pdb web -p {"spec":{"minAvailable":0}}');
-  await shows(page, /Done\s+Drain .* The node is drained/);
+  await shows(page, /Done\s+Drain .* The node was drained/);
   assert.equal(await kubectl.ok(pods), "");
 }
 

@@ -22,6 +22,8 @@ export interface Action {
   readonly alsoNeeds?: readonly Access[];
   /** True = cordons or suspends, false = the reverse. Offered only for objects in the other state. */
   readonly pauses?: boolean;
+  /** The label of an action whose long part this one ends. */
+  readonly undoes?: string;
   /** Text of the question before the action; {} names the objects. */
   readonly confirm?: string;
   /** Text of a question for a value. */
@@ -127,6 +129,7 @@ export const ACTIONS: readonly Action[] = [
     pauses: false,
     verb: "patch",
     applies: isNode,
+    undoes: "Drain",
     run: setSpec({ unschedulable: null }, "Uncordoned."),
   },
   {

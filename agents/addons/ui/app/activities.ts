@@ -6,7 +6,7 @@ const STORAGE_KEY = "balsa-activities";
 const lossOf = (title: string): string => `"${title}" stops.`;
 
 export interface Progress {
-  readonly state: "Running" | "Blocked" | "Stopped" | "Failed" | "Done";
+  readonly state: "Running" | "Blocked" | "Stopped" | "Failed" | "Warning" | "Done";
   readonly text: string;
 }
 
@@ -57,6 +57,12 @@ export class Activities {
   /** Ends the running activities, which then show the text. */
   stopAll(text: string): void {
     for (const { title } of this.running) this.show(title, { state: "Stopped", text });
+  }
+
+  /** Stops an activity whose effect the user has undone, or removes its outdated result. */
+  undo(title: string, text: string): void {
+    if (this.#all.get(title)?.run) this.show(title, { state: "Stopped", text });
+    else this.dismiss([title]);
   }
 
   /** Ends and removes activities. */

@@ -37,7 +37,8 @@ export interface Shell {
   readonly local: LocalFeatures;
   /** Null if the server has no forks. */
   readonly forks: Forks | null;
-  readonly readForks: () => Promise<void>;
+  /** @returns false if they can't be read; `forks` then stays as it is */
+  readonly readForks: () => Promise<boolean>;
   /** Shows one line at the bottom of the page. */
   readonly announce: (text: string) => void;
   readonly activities: Activities;

@@ -12,7 +12,8 @@ import { exactJson, itemOf, Outdated, see, type Subject, write } from "./data/wr
 /** kubectl's pauses after a rejected eviction, and while pods terminate. */
 const PAUSE_MILLIS = { Blocked: 5_000, Running: 1_000 };
 const [UNAUTHORIZED, FORBIDDEN, NOT_FOUND, TOO_MANY_REQUESTS] = [401, 403, 404, 429];
-const MAX_NAMED = 3;
+const MAX_NAMED = 10;
+const UNCORDONED: Progress = { state: "Stopped", text: "The node is no longer cordoned." };
 const DAEMON_SETS = { group: "apps", version: "v1", plural: "daemonsets", isNamespaced: true };
 
 /** Errors: rejects if the pods or their DaemonSets can't be read. */
@@ -41,6 +42,7 @@ interface Run {
   readonly session: Session;
   readonly node: Subject;
   readonly accepted: readonly string[];
+  readonly report: Report;
   readonly signal: AbortSignal;
   /** The pods just after the cordon. Replacements that tolerate it would be evicted without end. */
   uids?: ReadonlySet<string>;
@@ -57,7 +59,7 @@ export async function drain(
   report: Report,
   signal: AbortSignal,
 ): Promise<Progress> {
-  const run: Run = { session, node, accepted: accepted.split(" "), signal };
+  const run: Run = { session, node, accepted: accepted.split(" "), report, signal };
   for (;;) {
     const progress = await evictAll(run).catch(progressAfter);
     if (progress.state !== "Running" && progress.state !== "Blocked") return progress;
@@ -76,11 +78,8 @@ function progressAfter(error: unknown): Progress {
 
 /** Tries each pod once; none if one of them has a loss that the user has not accepted. */
 async function evictAll(run: Run): Promise<Progress> {
-  const { accepted, node, session, signal } = run;
-  const { object } = await see(session, node, node.object.metadata.uid);
-  if (!object.spec?.unschedulable) {
-    return { state: "Stopped", text: "The node is no longer cordoned." };
-  }
+  const { accepted, node, session } = run;
+  if (!await isCordoned(run)) return UNCORDONED;
   const state = await readPods(session, [node.name]);
   const all = planDrain({ ...state, budgets: [] }).filter(({ isEvicted }) => isEvicted);
   const uids = run.uids ??= new Set(all.map(({ uid }) => uid));
@@ -90,7 +89,8 @@ async function evictAll(run: Run): Promise<Progress> {
     const later = all.length === 0
       ? ""
       : ` It has got new pods despite the cordon (${all.length}), such as ${names.join(", ")}.`;
-    return { state: "Done", text: `The node is drained, and stays cordoned.${later}` };
+    const time = new Date().toLocaleTimeString();
+    return { state: "Done", text: `The node was drained at ${time}, and left cordoned.${later}` };
   }
   const unasked = left.find((pod) => lossIds(pod).some((id) => !accepted.includes(id)));
   if (unasked !== undefined) {
@@ -99,17 +99,41 @@ async function evictAll(run: Run): Promise<Progress> {
     return { state: "Stopped", text };
   }
   const pods = left.map(({ uid }) => state.pods.find(({ metadata }) => metadata.uid === uid)!);
-  const [blocks, delays]: string[][] = [[], []];
-  for (const pod of pods) {
-    signal.throwIfAborted();
-    const { deletionTimestamp, name, namespace } = pod.metadata;
-    const block = deletionTimestamp ? "" : await evict(session, pod);
-    if (block !== "") blocks.push(`${namespace}/${name}: ${block}`);
-    if (deletionTimestamp) delays.push(`${namespace}/${name}: ${delayOfDeletion(pod)}`);
+  return await evictEach(run, pods);
+}
+
+async function isCordoned({ node, session }: Run): Promise<boolean> {
+  const { object } = await see(session, node, node.object.metadata.uid);
+  return object.spec?.unschedulable === true;
+}
+
+/** Checks the cordon before each eviction, and reports after it. */
+async function evictEach(run: Run, pods: readonly Pod[]): Promise<Progress> {
+  const nameOf = ({ metadata }: Pod) => `${metadata.namespace}/${metadata.name}`;
+  const delays = pods.filter(({ metadata }) => metadata.deletionTimestamp)
+    .map((pod) => `${nameOf(pod)}: ${delayOfDeletion(pod)}`);
+  const waiting = pods.filter(({ metadata }) => !metadata.deletionTimestamp);
+  const blocks: string[] = [];
+  let left = waiting.length;
+  for (const pod of waiting) {
+    if (!await isCordoned(run)) return UNCORDONED;
+    run.signal.throwIfAborted();
+    const block = await evict(run.session, pod);
+    if (block !== "") blocks.push(`${nameOf(pod)}: ${block}`);
+    else run.report(progressOf(--left, blocks, delays));
   }
-  const count = left.length === 1 ? "1 pod is" : `${left.length} pods are`;
-  const text = [`${count} left.`, ...[...blocks, ...delays].slice(0, MAX_NAMED)].join(" ");
-  return { state: blocks.length > 0 ? "Blocked" : "Running", text };
+  return progressOf(left, blocks, delays);
+}
+
+/** @param left the number of pods that are not evicted yet */
+function progressOf(left: number, blocks: readonly string[], delays: readonly string[]): Progress {
+  const count = left === 1 ? "1 pod is left." : `${left} pods are left.`;
+  const reasons = [...blocks, ...delays];
+  const sentences = [left === 0 ? "All pods are evicted." : count, ...reasons.slice(0, MAX_NAMED)];
+  if (reasons.length > MAX_NAMED) {
+    sentences.push(`It waits for ${reasons.length - MAX_NAMED} more.`);
+  }
+  return { state: blocks.length > 0 ? "Blocked" : "Running", text: sentences.join(" ") };
 }
 
 /** @returns why the server rejects the eviction; "" if it does not */

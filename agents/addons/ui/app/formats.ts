@@ -21,6 +21,13 @@ export function formatAge(sinceMillis: number, nowMillis: number): string {
   return count >= 10 || rest === 0 ? `${count}${unit}` : `${count}${unit}${rest}${next[1]}`;
 }
 
+/** In the browser's locale; the date is omitted for today. */
+export function formatMoment(millis: number, nowMillis: number): string {
+  const time = new Date(millis);
+  const isToday = time.toDateString() === new Date(nowMillis).toDateString();
+  return isToday ? time.toLocaleTimeString() : time.toLocaleString();
+}
+
 /** @returns the time of an age like `3d4h`; other cells unchanged */
 export function timeOfAge<T>(cell: T, nowMillis: number): T | Date {
   if (typeof cell !== "string" || !/^(\d+[ydhms])+$/.test(cell)) return cell;

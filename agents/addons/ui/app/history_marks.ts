@@ -13,7 +13,6 @@ const SELECTORS = [
 ];
 /** Events that are read for each selector. */
 const MAX_EVENTS = 500;
-const MAX_MARKS = 50;
 const MAX_TEXT = 100;
 
 export interface Mark {
@@ -42,7 +41,7 @@ export function marksOf(events: readonly Event[], oldest: number, newest: number
   }).filter(({ mark: { revision } }) => revision >= oldest && revision <= newest)
     .sort((a, b) => a.mark.revision - b.mark.revision);
   return [...Map.groupBy(all, ({ message }) => message).values()].map(([{ mark }]) => mark)
-    .reverse().slice(0, MAX_MARKS);
+    .reverse();
 }
 
 interface Wanted {

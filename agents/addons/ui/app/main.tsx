@@ -12,7 +12,7 @@ import { ForkPage } from "./pages/fork_page.tsx";
 import { type Forks, readForks } from "./data/forks.ts";
 import { ForwardPage } from "./pages/forward_page.tsx";
 import { ListPage } from "./pages/list_page.tsx";
-import { describeProblem } from "./data/live_list.ts";
+import { describeProblem, describeServerAsFork } from "./data/live_list.ts";
 import { LOCAL, type LocalFeatures } from "./local_features.ts";
 import { LogsPage } from "./pages/logs_page.tsx";
 import { Menu } from "./components/menu.tsx";
@@ -27,7 +27,7 @@ import { linkTo, parseRoute, type Route } from "./route.ts";
 import { SchedulerPage } from "./pages/scheduler_page.tsx";
 import { Session } from "./data/session.ts";
 import { SignInPage } from "./pages/sign_in_page.tsx";
-import { TimeControl, useTimeOf } from "./components/time_control.tsx";
+import { clockOf, TimeControl, useTimeOf } from "./components/time_control.tsx";
 import { forgetHistory } from "./usage/kept_history.ts";
 import { retryMillis } from "./data/while_visible.ts";
 
@@ -94,6 +94,7 @@ async function readOffer(): Promise<Offer | null> {
     session.json(`${LOCAL}features`).catch(() => ({})) as Promise<LocalFeatures>,
   ]);
   const forks = local.canFork ? { current: null, forks: [] } : await readForks(session);
+  if (forks?.current) describeServerAsFork(forks.current);
   return { user, resources, local, forks };
 }
 
@@ -134,6 +135,8 @@ function App() {
       setProblem(null);
       setOffer(null);
     };
+    session.onWarnings = (subject, warnings) =>
+      activities.show(subject, { state: "Warning", text: warnings.join("; ") });
     session.onSignedIn = () => void begin();
     const start = async () => {
       setProblem(await finishIssuerSignIn(session) ?? await redeemCode());
@@ -200,6 +203,7 @@ function useForks(first: Forks | null): Pick<Shell, "forks" | "readForks"> {
   const read = async () => {
     const found = first && await readForks(session);
     if (found !== null) setForks(found);
+    return found !== null;
   };
   useEffect(() => {
     if (!first?.current) return;
@@ -222,7 +226,7 @@ function Frame({ discoverAgain, forks: first, local, resources, signOut, user }:
   const { namespace = "" } = route.query;
   // A recording has no present.
   const at = route.query.at || String(local.recording?.newest ?? "");
-  const renewedMillis = useTimeOf(session, at);
+  const renewedMillis = useTimeOf(clockOf({ forks: first, session, user }, route), at);
   // A mark knows its time better than the last renewal of a lease.
   const atMillis = at !== "" && Number(route.query.time) || renewedMillis;
   // A text that is repeated is shown for the whole time again.
@@ -297,7 +301,9 @@ function Layout({ route, signOut }: Pick<FrameProps, "signOut"> & { readonly rou
         <Menu route={route} />
       </Part>
       <main tabIndex={0}>
-        <Part key={place} name="This page">{pageOf(route)}</Part>
+        <Part key={place} name="This page">
+          {isShown(route, at, local) ? pageOf(route) : <OnlyPresent route={route} />}
+        </Part>
       </main>
       <ActivityList />
     </div>
@@ -314,6 +320,23 @@ function inherit(last: Route, next: Route): Route {
   const { at = "", namespace = "" } = last.query;
   const isPast = ["explain", "object"].includes(next.page);
   return { ...next, query: { at: isPast ? at : "", namespace, ...next.query } };
+}
+
+/** False for a page that would show the present below the time of an earlier revision. */
+function isShown({ page }: Route, at: string, { recording }: LocalFeatures): boolean {
+  if (at === String(recording?.newest ?? "")) return true;
+  // The page of forks states that they begin at the end of a recording.
+  if (page === "forks") return recording !== undefined;
+  return !["advise", "create", "forward", "logs"].includes(page);
+}
+
+function OnlyPresent({ route: { page, parts, query } }: { readonly route: Route }) {
+  return (
+    <p role="status">
+      This page can't show an earlier revision.{" "}
+      <a href={linkTo(page, parts, { ...query, at: "", time: "" })}>Open it for the present</a>
+    </p>
+  );
 }
 
 function pageOf(route: Route) {

@@ -52,13 +52,14 @@ export async function perform(
   value: string,
 ): Promise<void> {
   const { activities, announce, session } = shell;
-  const { finish } = action;
+  const { finish, undoes } = action;
   // The long part begins after all short ones, so that no pod moves to a node that is drained, too.
   const done = await forEach(shell, action, subjects, async (subject) => (
     { subject, text: await action.run(session, subject, value) }
   ));
   for (const { subject, text } of done) {
     const title = titleOf(action, subject);
+    if (undoes) activities.undo(`${undoes} ${nameOf(subject)}`, text);
     if (finish !== undefined) {
       const first = { state: "Running", text } as const;
       void activities.follow(title, first, (...run) => finish(session, subject, value, ...run));

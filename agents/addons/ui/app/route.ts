@@ -42,6 +42,18 @@ export function linkTo(
   return `#/${path.join("/")}${set.length === 0 ? "" : `?${new URLSearchParams(set)}`}`;
 }
 
+/** The namespace that a page is about; "" = all, or none. */
+export function namespaceOf({ page, parts, query }: Route): string {
+  if (query.namespace) return query.namespace;
+  if (page === "object") return parts.length > 2 ? parts[1] : "";
+  return page === "explain" ? parts[0] ?? "" : "";
+}
+
+/** A service account often has permissions only in its own namespace. @returns "" for other users */
+export function ownNamespaceOf(user: string): string {
+  return /^system:serviceaccount:([^:]+):/.exec(user)?.[1] ?? "";
+}
+
 /** A link that was cut off or edited by hand leads somewhere, too. */
 function decode(text: string): string {
   try {

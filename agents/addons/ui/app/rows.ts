@@ -2,6 +2,7 @@
  * PURE. The rows of a list: filtered, sorted, and updated one by one. A changed row does not sort
  * the whole list again, so that 100,000 objects stay responsive.
  */
+import type { KubeObject } from "../../../api/meta.ts";
 import type { NodeTraits } from "../../../api/placement.ts";
 import { firstPassed } from "../../../api/lists.ts";
 
@@ -38,6 +39,8 @@ export interface Row {
   readonly traits?: NodeTraits;
   /** True if a pod has a node and has not ended; only in lists with sizes. */
   readonly isOnNode?: boolean;
+  /** Only in lists that need it, and not for healthy pods or beyond the first 5,000 rows. */
+  readonly object?: KubeObject;
   /** `Deployment/web`; only in lists that need it. */
   readonly workload?: string;
   /** The last change by a client, other than of the status; only in lists that need it. */

@@ -1,4 +1,5 @@
 /** PURE. Selects the rows whose objects have to be read to find problems, by kubectl's columns. */
+import { likenessOf } from "../../../api/workload_problems.ts";
 import type { ApiResource } from "./data/discovery.ts";
 import { toneOf } from "./formats.ts";
 import type { LiveList } from "./data/live_list.ts";
@@ -51,29 +52,35 @@ function unwell(list: Table): (readonly Row[])[] {
   );
 }
 
-/** The first pod of each workload, revision and status represents the others. */
+const ownerOf = ({ namespace, workload }: Row) => `${namespace} ${workload}`;
+
+/** Pods with the same cause. A row without its object shows only workload, revision and status. */
+export function alikePods(rows: readonly Row[]): Row[][] {
+  const revisionOf = ({ labels }: Row) =>
+    labels?.["pod-template-hash"] ?? labels?.["controller-revision-hash"];
+  const keyOf = (row: Row) =>
+    row.object ? likenessOf(row.object) : `${ownerOf(row)} ${revisionOf(row)}`;
+  return [...Map.groupBy(rows, keyOf).values()];
+}
+
+function suspectPods({ list, resource }: Followed): Suspect[] {
+  const known = list.view.shown.filter(({ object }) => object !== undefined);
+  const unknown = unwell(list).map((rows) => rows.filter(({ object }) => object === undefined));
+  return [known, ...unknown].flatMap(alikePods)
+    .map((rows) => ({ resource, row: rows[0], count: rows.length }));
+}
+
+/** @param followed the lists of owners come after those of their dependents */
 export function suspectsOf(followed: readonly Followed[]): Suspect[] {
-  const ownerOf = ({ namespace, workload }: Row) => `${namespace} ${workload}`;
-  const revisionOf = (row: Row) =>
-    `${ownerOf(row)} ${
-      row.labels?.["pod-template-hash"] ?? row.labels?.["controller-revision-hash"]
-    }`;
-  const pods = followed.filter(({ resource }) => resource.kind === "Pod").flatMap((
-    { list, resource },
-  ) =>
-    unwell(list).flatMap((rows) => [...Map.groupBy(rows, revisionOf).values()])
-      .map((rows) => ({ resource, row: rows[0], count: rows.length }))
-  );
-  const owners = new Set(pods.map(({ row }) => ownerOf(row)));
-  const others = followed.filter(({ resource }) => resource.kind !== "Pod").flatMap(
-    ({ list, resource }) => {
-      const owning = list.view.shown.filter(({ name, namespace }) =>
-        owners.has(`${namespace} ${resource.kind}/${name}`)
-      );
-      const short = [...shortRows(list, "Ready"), ...shortRows(list, "Up-to-date")];
-      return [...new Set([...owning, ...unwell(list).flat(), ...short])]
-        .map((row) => ({ resource, row, count: 1 }));
-    },
-  );
-  return [...pods, ...others];
+  let suspects = followed.filter(({ resource }) => resource.kind === "Pod").flatMap(suspectPods);
+  for (const { list, resource } of followed.filter(({ resource }) => resource.kind !== "Pod")) {
+    const owners = new Set(suspects.map(({ row }) => ownerOf(row)));
+    const owning = list.view.shown.filter(({ name, namespace }) =>
+      owners.has(`${namespace} ${resource.kind}/${name}`)
+    );
+    const short = [...shortRows(list, "Ready"), ...shortRows(list, "Up-to-date")];
+    const rows = new Set([...owning, ...unwell(list).flat(), ...short]);
+    suspects = suspects.concat(Array.from(rows, (row) => ({ resource, row, count: 1 })));
+  }
+  return suspects;
 }

@@ -113,7 +113,8 @@ export class RecordedCluster implements Backend {
       return jsonResponse(200, { apiVersion: "v1", metadata, items: objects });
     }
     const parts = { resource, objects, metadata, nowMillis: moment.atMillis, withColumns: true };
-    return jsonResponse(200, tableOf({ ...parts, include: "Metadata" }));
+    const include = options.get("includeObject") === "Object" ? "Object" : "Metadata";
+    return jsonResponse(200, tableOf({ ...parts, include }));
   }
 }
 

@@ -29,7 +29,7 @@ export interface ExplainedNode {
   readonly reasons: readonly string[];
   /** The same without the node's own labels and amounts. */
   readonly causes: string;
-  /** True if only its cordon rejects the pod. */
+  /** True if only its cordon keeps the pod from running. */
   readonly isOnlyCordoned: boolean;
 }
 

@@ -79,9 +79,13 @@ async function staleNoteOf(client: ApiReader, pod: KubeObject): Promise<string> 
 }
 
 function explainedPod(explanation: Explanation) {
+  const { account, context } = explanation;
+  // No change of a node helps a pod that a gate holds.
+  const isHeld = context.heldBy.length > 0;
+  const lacksNode = !isHeld && account.feasibleCount === 0;
   return {
     sentences: summaryOf(explanation).map((text) => filterMessage(text)),
-    relaxations: explanation.account.relaxations,
+    relaxations: isHeld ? [] : account.relaxations,
     nodes: nodesOf(explanation).map(({ filters, nodeName, scores, total }) => ({
       name: nodeName,
       total,
@@ -94,7 +98,7 @@ function explainedPod(explanation: Explanation) {
         .filter(({ text }) => text !== "").map(({ plugin, text }) => `${plugin}: ${text}`),
       causes: filters.filter(({ reasons }) => reasons.length > 0)
         .map(({ plugin, reasons }) => `${plugin}: ${reasons.join(", ")}`).join("\n"),
-      isOnlyCordoned: total === null &&
+      isOnlyCordoned: lacksNode &&
         filters.every(({ detail, plugin, reasons }) =>
           reasons.length === 0 || plugin === "NodeUnschedulable" || detail === CORDON_TAINT
         ),

@@ -1,7 +1,8 @@
 /** Buttons and keys for the actions on the selected objects. */
-import { useEffect, useState } from "preact/hooks";
+import { useEffect, useRef, useState } from "preact/hooks";
 import { type Action, ACTIONS } from "../actions.ts";
 import { AutoscalerNote } from "./autoscaler_note.tsx";
+import { Button } from "./button.tsx";
 import { type Shell, useKeys, useShell } from "../context.ts";
 import { type ApiResource, idOf } from "../data/discovery.ts";
 import { DrainQuestion } from "./drain_question.tsx";
@@ -52,21 +53,26 @@ export function ActionBar({ resource, rows, isSelected, only }: ActionBarProps) 
       rows.some(({ isPaused }) => isPaused !== pauses) &&
       rows.every(({ name }) => allows(rules, { verb, resource: needs, subresource, name }))
     );
-  const start = async (action: Action) => {
+  // An action reads its objects only after the user's earlier actions have changed them.
+  const queue = useRef<Promise<unknown>>(Promise.resolve());
+  const enqueue = (step: () => Promise<void>) => queue.current = queue.current.then(step, step);
+  const start = (action: Action) => {
     const targets = rows.map((row) => ({ ...row, resource }));
     const unread = { action, targets, subjects: [], count: rows.length };
     // The user can type the value at once: a field that appeared later would miss its first digits.
     if (action.question) setAsked(unread);
-    const subjects = await prepare(shell, action, targets);
-    const next = subjects.length === 0 ? null : { ...unread, subjects };
-    if (action.question) return setAsked((last) => last === unread ? next : last);
-    if (next === null) return;
-    if (action.confirm || action.isDrain) setAsked(next);
-    else answer(next, "");
+    return enqueue(async () => {
+      const subjects = await prepare(shell, action, targets);
+      const next = subjects.length === 0 ? null : { ...unread, subjects };
+      if (action.question) return setAsked((last) => last === unread ? next : last);
+      if (next === null) return;
+      if (action.confirm || action.isDrain) setAsked(next);
+      else await perform(shell, action, next, "");
+    });
   };
   const answer = (question: Asked, value: string) => {
     setAsked(null);
-    void perform(shell, question.action, question, value);
+    void enqueue(() => perform(shell, question.action, question, value));
   };
   const pages = rows.length === 0 || only ? [] : linksOf(shell, { resource, rows }, rules);
   useKeys(
@@ -79,18 +85,14 @@ export function ActionBar({ resource, rows, isSelected, only }: ActionBarProps) 
     <div class="actions" role="toolbar" aria-label="Actions">
       {isSelected && <span>{rows.length} selected</span>}
       {pages.map(({ keys: [key], label, open }) => (
-        <button key={key} type="button" onClick={open}>
+        <Button key={key} onPress={open}>
           {label} <kbd>{key}</kbd>
-        </button>
+        </Button>
       ))}
       {usable.map((action) => (
-        <button
-          key={action.label}
-          type="button"
-          onClick={() => start(action)}
-        >
+        <Button key={action.label} onPress={() => start(action)}>
           {action.label} {!only && <kbd>{action.key}</kbd>}
-        </button>
+        </Button>
       ))}
       {asked && (
         <ActionQuestion
@@ -199,8 +201,14 @@ function ShortQuestion(props: QuestionProps) {
   const [value, setValue] = useState("");
   // The browser itself asks for a missing value.
   const problem = value && action.check?.(value);
+  const isRead = subjects.length > 0;
+  // The browser drops an Enter while the button is disabled, so it is repeated after the read.
+  const entered = useRef<string | null>(null);
+  useEffect(() => {
+    if (isRead && value !== "" && !problem && entered.current === value) props.onAnswer(value);
+  }, [isRead]);
   return (
-    <Question {...props} value={subjects.length > 0 && !problem ? value : null}>
+    <Question {...props} value={isRead && !problem ? value : null}>
       {action.question === undefined ? <p>{action.confirm!.replace("{}", () => names)}</p> : (
         <label>
           {action.question} of {names}
@@ -209,6 +217,9 @@ function ShortQuestion(props: QuestionProps) {
             required
             value={value}
             onInput={(event) => setValue(event.currentTarget.value)}
+            onKeyDown={({ currentTarget, key }) => {
+              if (key === "Enter" && !isRead) entered.current = currentTarget.value;
+            }}
           />
         </label>
       )}

@@ -1,6 +1,7 @@
 /** The actions that are running, and the results that the user has not dismissed. */
 import { useLayoutEffect, useReducer } from "preact/hooks";
 import type { Activity } from "../activities.ts";
+import { Button } from "./button.tsx";
 import { useShell } from "../context.ts";
 
 const TONES: Readonly<Record<Activity["state"], string | undefined>> = {
@@ -8,6 +9,7 @@ const TONES: Readonly<Record<Activity["state"], string | undefined>> = {
   Blocked: "waiting",
   Stopped: "bad",
   Failed: "bad",
+  Warning: "waiting",
   Done: "good",
 };
 
@@ -26,14 +28,12 @@ export function ActivityList() {
             <li key={title}>
               <b class={TONES[state]}>{state}</b>
               <span>{title}: {text}</span>
-              {run && <button type="button" onClick={() => stop(title)}>Stop</button>}
+              {run && <Button onPress={() => stop(title)}>Stop</Button>}
             </li>
           ))}
         </ul>
       )}
-      {ended.length > 0 && (
-        <button type="button" onClick={() => activities.dismiss(ended)}>Dismiss</button>
-      )}
+      {ended.length > 0 && <Button onPress={() => activities.dismiss(ended)}>Dismiss</Button>}
     </aside>
   );
 }

@@ -27,7 +27,11 @@ export function FileChoice({ setText }: { readonly setText: (text: string) => vo
       <input
         type="file"
         multiple
-        onChange={({ currentTarget }) => read([...currentTarget.files!])}
+        onChange={({ currentTarget }) => {
+          void read([...currentTarget.files!]);
+          // Otherwise the browser reports no change when the user chooses the same file again.
+          currentTarget.value = "";
+        }}
       />
     </label>
   );

@@ -1,11 +1,11 @@
 /** All nodes as tiles by zone and pool, coloured by a resource, a label or a taint. */
-import { useEffect, useMemo, useRef, useState } from "preact/hooks";
+import { useMemo, useState } from "preact/hooks";
 import type { NodeLoad } from "../../scheduling/questions.ts";
 import { useShell } from "../context.ts";
-import { describeProblem } from "../data/live_list.ts";
+import { formatMoment } from "../formats.ts";
 import { poolOf, zoneOf } from "../node_groups.ts";
 import { linkTo } from "../route.ts";
-import { askScheduler } from "../data/scheduler_client.ts";
+import { useSchedulerAnswer } from "../scheduler_answer.ts";
 
 type Kind = "requests" | "usage" | "label" | "taint";
 
@@ -28,36 +28,10 @@ const MAX_NAMED = 60;
 const NAMES = new Intl.Collator("en", { numeric: true });
 
 /** @param version changes when the nodes or their pods change */
-function useNodeLoads(version: string) {
-  const { at, session } = useShell();
-  const [nodes, setNodes] = useState<readonly NodeLoad[] | null>(null);
-  const [problem, setProblem] = useState<string | null>(null);
-  const reading = useRef(Promise.resolve());
-  useEffect(() => {
-    let isCurrent = true;
-    // The page reports a lost connection.
-    const read = () =>
-      askScheduler(session, "nodes", { at }).then(
-        (found) => {
-          setNodes(found);
-          setProblem(null);
-        },
-        (error) =>
-          setProblem(
-            /failed to fetch|networkerror|load failed/i.test(error.message)
-              ? null
-              : describeProblem(error),
-          ),
-      );
-    // Each request needs all pods, so changes during a request trigger only one more.
-    reading.current = reading.current.then(() => isCurrent ? read() : undefined);
-    return () => void (isCurrent = false);
-  }, [version, at]);
-  return { count: nodes?.length, nodes: nodes ?? [], problem };
-}
-
 export function HeatMap({ version }: { readonly version: string }) {
-  const { count, nodes, problem } = useNodeLoads(version);
+  const { at } = useShell();
+  const { answer, millis, problem } = useSchedulerAnswer("nodes", { at }, version);
+  const nodes = answer ?? [];
   const [choice, setChoice] = useState("requests cpu");
   const measures = useMemo(() => measuresOf(nodes), [nodes]);
   const measure = measures.find((one) => idOf(one) === choice) ?? measures[0];
@@ -66,7 +40,7 @@ export function HeatMap({ version }: { readonly version: string }) {
     <section>
       <header class="bar">
         <h2>
-          Nodes <b>{count}</b>
+          Nodes <b>{answer?.length}</b>
         </h2>
         <label>
           Colour by{" "}
@@ -80,6 +54,7 @@ export function HeatMap({ version }: { readonly version: string }) {
             ))}
           </select>
         </label>
+        {millis && at === "" && <small>as of {formatMoment(millis, Date.now())}</small>}
       </header>
       {problem && <p class="problem" role="status">{problem}</p>}
       <Legend values={values} hasClosed={nodes.some(({ isOpen }) => !isOpen)} />

@@ -2,6 +2,7 @@
 import { useMemo, useState } from "preact/hooks";
 import type { KubeObject } from "../../../../api/meta.ts";
 import { useRules } from "./action_bar.tsx";
+import { Button, Form } from "./button.tsx";
 import { useShell } from "../context.ts";
 import { useDraft } from "../drafts.ts";
 import { type Edit, submit, textOf, type Verdict } from "../edit.ts";
@@ -44,13 +45,7 @@ function Editor(props: EditorProps) {
       {answer?.kind === "outdated" && answer.text === text && <Merge {...{ answer, merge }} />}
       {answer?.kind === "preview" &&
         (isStale ? <p role="status">The preview is out of date.</p> : <Preview {...answer} />)}
-      <form
-        class="editor"
-        onSubmit={(event) => {
-          event.preventDefault();
-          void send(false);
-        }}
-      >
+      <Form class="editor" onSubmit={() => send(false)}>
         <YamlEditor
           label={`${resource.kind} ${name} as YAML`}
           resource={resource}
@@ -60,12 +55,12 @@ function Editor(props: EditorProps) {
         />
         {edit && (
           <div class="buttons">
-            <button type="button" disabled={isBusy} onClick={discard}>Discard changes</button>
-            <button type="button" disabled={isBusy} onClick={() => send(true)}>Preview</button>
-            <button type="submit" disabled={isBusy} class="main">Save</button>
+            <Button disabled={isBusy} onPress={discard}>Discard changes</Button>
+            <Button disabled={isBusy} onPress={() => send(true)}>Preview</Button>
+            <Button disabled={isBusy}>Save</Button>
           </div>
         )}
-      </form>
+      </Form>
     </>
   );
 }
@@ -138,8 +133,12 @@ function Merge({ answer, merge }: MergeProps) {
   return (
     <section class="merge">
       <p class="problem" role="alert">{message.replace(/ \(.*/s, "")}. Your text is not saved.</p>
-      <h3>Changes of others</h3>
-      <FieldTable label="Changes of others" sides={["Before", "Now"]} rows={theirs} />
+      {theirs.length > 0 && (
+        <>
+          <h3>Changes of others</h3>
+          <FieldTable label="Changes of others" sides={["Before", "Now"]} rows={theirs} />
+        </>
+      )}
       {conflicts.length > 0 && (
         <>
           <h3>Changed by both</h3>
@@ -148,13 +147,7 @@ function Merge({ answer, merge }: MergeProps) {
       )}
       <div class="bar">
         {choices.map(([label, winner]) => (
-          <button
-            key={label}
-            type="button"
-            onClick={() => merge(answer, winner)}
-          >
-            {label}
-          </button>
+          <Button key={label} onPress={() => merge(answer, winner)}>{label}</Button>
         ))}
         <small>Rewrites the text with the changes of both, without comments. Then save it.</small>
       </div>

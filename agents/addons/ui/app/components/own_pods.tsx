@@ -80,10 +80,14 @@ export function OwnProblems(
   const { name, namespace = "" } = object.metadata;
   const podResource = findResource(resources, "pods")!;
   const labelSelector = selectorText(object.spec.selector);
-  const pods = useLiveList(podResource, namespace, { labelSelector, withWorkloads: true })!;
+  const pods = useLiveList(podResource, namespace, {
+    labelSelector,
+    withWorkloads: true,
+    withObjects: true,
+  })!;
   const own = useLiveList(resource, namespace, { fieldSelector: `metadata.name=${name}` })!;
-  const isPending = pods.view.shown.some(({ cells }) => cells.includes("Pending"));
-  const nodes = useLiveList(isPending ? findResource(resources, "nodes") : undefined, "", {
+  const hasSuspects = pods.view.shown.some(({ object }) => object !== undefined);
+  const nodes = useLiveList(hasSuspects ? findResource(resources, "nodes") : undefined, "", {
     isSized: true,
   });
   const check = useProblems(

@@ -1,36 +1,47 @@
 /**
  * The problems of nodes and workloads with their remedies, by the rules of `balsa status`. Only the
- * objects whose rows show a problem are read, and of equal pods only one.
+ * objects whose rows show a problem are read, and of alike pods only one.
  */
 import { useEffect, useMemo, useRef, useState } from "preact/hooks";
 import { isReady, nodeProblem } from "../../../../api/diagnose.ts";
 import type { KubeObject } from "../../../../api/meta.ts";
 import type { NodeTraits } from "../../../../api/placement.ts";
 import {
+  FAILED_CREATIONS,
+  isSuspect,
+  lacksPods,
   type Remedy,
+  shortageOf,
   type WorkloadName,
   type WorkloadProblem,
   workloadProblems,
 } from "../../../../api/workload_problems.ts";
 import { ActionBar, useRules } from "./action_bar.tsx";
 import { DELETE_POD, RESUME_ROLLOUT } from "../actions.ts";
-import { useNow, usePaced, useShell } from "../context.ts";
+import { useLiveList, useNow, usePaced, useShell } from "../context.ts";
 import { type ApiResource, findResource } from "../data/discovery.ts";
 import { formatAge } from "../formats.ts";
 import { describeProblem, exactly, type LiveList } from "../data/live_list.ts";
-import { listPath } from "../data/paths.ts";
+import { listPath, PODS } from "../data/paths.ts";
 import { allows, NODES } from "../data/permissions.ts";
 import { linkTo } from "../route.ts";
+import { selectorText } from "../selectors.ts";
+import type { Session } from "../data/session.ts";
 import { type Followed, type Suspect, suspectsOf } from "../suspects.ts";
 
 /** Of each kind; more are only counted. */
 const MAX_READ: Readonly<Record<string, number>> = { Node: 8, Pod: 30 };
 const MAX_WORKLOADS = 15;
+const MAX_LISTED = 50;
+/** The running pods that are read of one workload, if the followed list has none. */
+const MAX_RUNNING = 500;
 
 interface Read {
   readonly suspect: Suspect;
   /** Absent if it was deleted meanwhile, or can't be read. */
   readonly object?: KubeObject;
+  /** The running pods of a workload that have a problem, if the followed list has none. */
+  readonly pods?: readonly KubeObject[];
   readonly error?: string;
 }
 
@@ -44,45 +55,55 @@ export interface Check {
 }
 
 /**
- * @param followed lists of nodes, of pods with their workloads, and of workloads
+ * @param followed lists of nodes, of pods with their workloads and objects, and of workloads
  * @param labelled all nodes; null = unknown
+ * @param hasRunning false if the list of pods omits those in the phase Running
  */
-export function useProblems(followed: readonly Followed[], labelled: LiveList | null): Check {
-  const { at, session } = useShell();
+export function useProblems(
+  followed: readonly Followed[],
+  labelled: LiveList | null,
+  hasRunning = true,
+): Check {
+  const { at, resources, session } = useShell();
   const versions = followed.map(({ list }) => `${list.version} ${list.view.size}`).join();
   const all = useMemo(() => suspectsOf(followed), [versions, at, followed[0]?.list]);
-  const kinds = [...Map.groupBy(all, ({ resource }) => resource)].map(([resource, some]) => {
+  const unread = all.filter(({ row }) => row.object === undefined);
+  const kinds = [...Map.groupBy(unread, ({ resource }) => resource)].map(([resource, some]) => {
     const most = MAX_READ[resource.kind] ?? MAX_WORKLOADS;
     return { resource, read: some.slice(0, most), rest: some.slice(most) };
   });
-  const suspects = kinds.flatMap(({ read }) => read);
+  const suspects = [...all.filter(({ row }) => row.object), ...kinds.flatMap(({ read }) => read)];
   const idOf = ({ row }: Suspect) => `${row.uid} ${row.version} ${at}`;
   const key = suspects.map((one) => `${idOf(one)} ${one.count}`).join();
   const [found, setFound] = useState({ key: "", reads: [] as readonly Read[] });
-  const known = useRef(new Map<string, KubeObject | undefined>());
+  const known = useRef(new Map<string, Read>());
   useEffect(() => {
     let isCurrent = true;
-    const read = async (suspect: Suspect): Promise<Read> => {
-      const { resource, row: { name, namespace } } = suspect;
-      if (known.current.get(idOf(suspect))) {
-        return { suspect, object: known.current.get(idOf(suspect)) };
-      }
-      const query = new URLSearchParams({ fieldSelector: `metadata.name=${name}`, ...exactly(at) });
-      return await session.json(`${listPath(resource, namespace)}?${query}`).then(
-        ({ items: [item] }) => ({ suspect, object: item && { ...item, kind: resource.kind } }),
-        (error) => ({
-          suspect,
-          error: `${resource.kind} ${name} can't be checked: ${describeProblem(error)}`,
-        }),
-      );
+    const read = (suspect: Suspect): Read | Promise<Read> => {
+      const { object } = suspect.row;
+      if (object) return { suspect, object: { ...object, kind: suspect.resource.kind } };
+      const earlier = known.current.get(idOf(suspect));
+      if (earlier?.object) return { ...earlier, suspect };
+      return readSuspect(session, suspect, at, hasRunning);
     };
     void Promise.all(suspects.map(read)).then((reads) => {
       if (!isCurrent) return;
-      known.current = new Map(reads.map(({ object, suspect }) => [idOf(suspect), object]));
+      known.current = new Map(reads.map((one) => [idOf(one.suspect), one]));
       setFound({ key, reads });
     });
     return () => void (isCurrent = false);
   }, [usePaced(key), key === "", found.key === key]);
+  const lacking = found.reads.flatMap(({ object }) => object && lacksPods(object) ? [object] : []);
+  const namespaces = [...new Set(lacking.map(({ metadata }) => metadata.namespace!))];
+  const events = useLiveList(
+    lacking.length > 0 ? findResource(resources, "events") : undefined,
+    namespaces.length === 1 ? namespaces[0] : "",
+    { fieldSelector: FAILED_CREATIONS, withObjects: true },
+  );
+  const problems = useMemo(
+    () => judge(found.reads, labelled, events),
+    [found, labelled?.version, events?.version],
+  );
   const more = kinds.filter(({ rest }) => rest.length > 0).map(({ resource, rest }) => {
     const count = rest.reduce((sum, one) => sum + one.count, 0);
     return [`${count} more ${resource.plural} may have a problem`, resource] as const;
@@ -90,27 +111,55 @@ export function useProblems(followed: readonly Followed[], labelled: LiveList | 
   const errors = found.reads.flatMap(({ error, suspect }) =>
     error ? [[error, suspect.resource] as const] : []
   );
-  return {
-    ...judge(found.reads, labelled),
-    unchecked: [...errors, ...more],
-    isDone: found.key === key,
-  };
+  return { ...problems, unchecked: [...errors, ...more], isDone: found.key === key };
 }
 
-function judge(reads: readonly Read[], labelled: LiveList | null) {
+async function readSuspect(
+  session: Session,
+  suspect: Suspect,
+  at: string,
+  hasRunning: boolean,
+): Promise<Read> {
+  const { resource, row: { name, namespace } } = suspect;
+  const list = async (path: string, query: Record<string, string>): Promise<KubeObject[]> =>
+    (await session.json(`${path}?${new URLSearchParams({ ...query, ...exactly(at) })}`)).items;
+  try {
+    const fieldSelector = `metadata.name=${name}`;
+    const [item] = await list(listPath(resource, namespace), { fieldSelector });
+    const object: KubeObject = item && { ...item, kind: resource.kind };
+    if (hasRunning || shortageOf(object) === 0) return { suspect, object };
+    const running = await list(listPath(PODS, namespace), {
+      labelSelector: selectorText(object.spec.selector),
+      fieldSelector: "status.phase=Running",
+      limit: `${MAX_RUNNING}`,
+    });
+    return { suspect, object, pods: running.filter(isSuspect) };
+  } catch (error) {
+    const text = `${resource.kind} ${name} can't be checked: ${describeProblem(error)}`;
+    return { suspect, error: text };
+  }
+}
+
+function judge(reads: readonly Read[], labelled: LiveList | null, events: LiveList | null) {
   const found = reads.flatMap(({ object, suspect: { count } }) =>
     object ? [{ object, count }] : []
   );
   const ofKind = (kind: string) => found.filter(({ object }) => object.kind === kind);
+  const listed = ofKind("Pod").map(({ count, object }) => ({ count, pod: object }));
+  // The selectors of two workloads can match the same pod.
+  const running = new Map(
+    reads.flatMap(({ pods = [] }) => pods).map((it) => [it.metadata.uid, it]),
+  );
   const isLabelled = labelled?.isComplete && found.length > 0;
   return {
     nodes: ofKind("Node").map(({ object }) => object).filter((node) => !isReady(node)),
     workloads: workloadProblems({
-      pods: ofKind("Pod").map(({ count, object }) => ({ count, pod: object })),
+      pods: [...listed, ...Array.from(running.values(), (pod) => ({ pod, count: 1 }))],
       workloads: found.map(({ object }) => object).filter(({ kind }) =>
         kind !== "Pod" && kind !== "Node"
       ),
       nodes: isLabelled ? traitsIn(labelled) : [],
+      events: events?.view.shown.flatMap(({ object }) => object ?? []),
     }),
   };
 }
@@ -140,12 +189,15 @@ export function Problems({ check }: { readonly check: Check }) {
           </li>
         );
       })}
-      {check.workloads.map((problem) => (
+      {check.workloads.slice(0, MAX_LISTED).map((problem) => (
         <OfWorkload
           key={problem.what.split(":")[0]}
           {...problem}
         />
       ))}
+      {check.workloads.length > MAX_LISTED && (
+        <li>{check.workloads.length - MAX_LISTED} more workloads have problems</li>
+      )}
       {check.unchecked.map(([text, { plural }]) => (
         <li key={text}>
           <a href={linkTo("list", [plural], { at, namespace })}>{text}</a>

@@ -2,6 +2,7 @@
 import type { ComponentChildren } from "preact";
 import { useLayoutEffect, useRef } from "preact/hooks";
 import type { Action } from "../actions.ts";
+import { Button, Form } from "./button.tsx";
 import type { Subject } from "../data/write.ts";
 
 export interface QuestionProps {
@@ -30,18 +31,13 @@ export function Question({ action, children, isWide, onAnswer, onCancel, value }
       onCancel={onCancel}
       aria-label={action.label}
     >
-      <form
-        onSubmit={(event) => {
-          event.preventDefault();
-          if (value !== null) onAnswer(value);
-        }}
-      >
+      <Form onSubmit={() => value !== null && onAnswer(value)}>
         {children}
         <div class="buttons">
-          <button type="button" onClick={onCancel}>Cancel</button>
-          <button type="submit" class="main" disabled={value === null}>{action.label}</button>
+          <Button onPress={onCancel}>Cancel</Button>
+          <Button disabled={value === null}>{action.label}</Button>
         </div>
-      </form>
+      </Form>
     </dialog>
   );
 }

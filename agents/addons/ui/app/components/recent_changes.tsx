@@ -2,6 +2,7 @@
 import { useLiveList, useNow, useShell } from "../context.ts";
 import { findResource, idOf } from "../data/discovery.ts";
 import { formatAge } from "../formats.ts";
+import { More } from "./more.tsx";
 import { linkTo } from "../route.ts";
 import { type Followed, shortRows } from "../suspects.ts";
 
@@ -18,7 +19,7 @@ export function useDeployed(): readonly Followed[] {
   const { namespace, resources } = useShell();
   return [...WORKLOADS, ...OTHERS].flatMap((name) => {
     const resource = findResource(resources, name);
-    const list = useLiveList(resource, namespace, { withChanges: true });
+    const list = useLiveList(resource, namespace, { withChanges: true, withWorkloads: true });
     return resource && list ? [{ resource, list }] : [];
   });
 }
@@ -56,17 +57,14 @@ export function RecentChanges({ deployed }: { readonly deployed: readonly Follow
   const nowMillis = useNow();
   const changes = deployed.flatMap(({ list, resource }) =>
     list.view.shown.flatMap((row) => row.change ? [{ row, resource, ...row.change }] : [])
-  ).filter(({ by }) => !AUTOMATIC.test(by)).sort((a, b) => b.atMillis - a.atMillis).slice(
-    0,
-    MAX_CHANGES,
-  );
+  ).filter(({ by }) => !AUTOMATIC.test(by)).sort((a, b) => b.atMillis - a.atMillis);
   if (changes.length === 0) return null;
   return (
     <section>
       <h2>Recent changes</h2>
       <table>
         <tbody>
-          {changes.map((
+          {changes.slice(0, MAX_CHANGES).map((
             { atMillis, by, isOnly, resource, row: { created, name, namespace, uid } },
           ) => (
             <tr key={uid}>
@@ -81,6 +79,7 @@ export function RecentChanges({ deployed }: { readonly deployed: readonly Follow
           ))}
         </tbody>
       </table>
+      <More count={changes.length - MAX_CHANGES} noun="earlier change" />
     </section>
   );
 }

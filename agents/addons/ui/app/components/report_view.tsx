@@ -1,6 +1,9 @@
 /** The result of a fork's comparison or advice, with the limitations of forks. */
 import { useRef, useState } from "preact/hooks";
+import type { Fit } from "../../../../lab/advise/fit/fit.ts";
 import { useShell } from "../context.ts";
+import { reportOfFits } from "../fit_report.ts";
+import { formatMoment } from "../formats.ts";
 import { FORKS, type Omission, type Report } from "../data/forks.ts";
 import { describeProblem } from "../data/live_list.ts";
 
@@ -10,7 +13,15 @@ interface Result {
   readonly report: Report | null;
   readonly problem: string | null;
   readonly isBusy: boolean;
+  /** The request's body as JSON, and the time at which it was sent. */
+  readonly question?: string;
+  readonly millis?: number;
 }
+
+/** The routes respond with a report, except that of `fit`. */
+type Reply = { readonly report: Report } | { readonly fits: readonly Fit[] };
+
+const reportOf = (reply: Reply) => "fits" in reply ? reportOfFits(reply.fits) : reply.report;
 
 /** Only the response to the last request is shown. */
 export function useReport() {
@@ -19,23 +30,35 @@ export function useReport() {
   const last = useRef(0);
   const read = async (path: string, body?: object) => {
     const own = ++last.current;
+    const asked = { question: JSON.stringify(body), millis: Date.now() };
     setResult((shown) => ({ ...shown, isBusy: true }));
     const found = await session.json(`${FORKS}/${path}`, { method: body ? "POST" : "GET", body })
       .then(
-        ({ report }) => ({ report, problem: null }),
+        (reply) => ({ report: reportOf(reply), problem: null }),
         (error) => ({ report: null, problem: describeProblem(error) }),
       );
-    if (own === last.current) setResult({ ...found, isBusy: false });
+    if (own === last.current) setResult({ ...found, ...asked, isBusy: false });
   };
   return { ...result, read };
 }
 
-export function ReportView({ isBusy, problem, report }: Result) {
+interface ReportProps extends Result {
+  /** The body that the form would send now. A result for another one is not shown. */
+  readonly input?: object;
+}
+
+export function ReportView({ input, isBusy, millis = 0, problem, question, report }: ReportProps) {
+  const { forks, local } = useShell();
+  const subject = forks?.current ? `fork ${forks.current}` : local.recording?.file ?? "the cluster";
+  if (question !== undefined && question !== JSON.stringify(input)) {
+    return <p role="status">{isBusy ? "Simulating…" : "The input has changed. Simulate again."}</p>;
+  }
   if (problem !== null) return <p class="problem" role="alert">{problem}</p>;
   if (report === null) return isBusy ? <p role="status">Simulating…</p> : null;
   return (
     <section class="report" aria-busy={isBusy}>
       <h2>{report.title}</h2>
+      <small>Computed at {formatMoment(millis, Date.now())} from {subject}.</small>
       <div role="status">{report.summary.map((text) => <p key={text}>{text}</p>)}</div>
       {report.sections.map((section) => <Table key={section.title} {...section} />)}
       <Omissions omissions={report.omissions} />
@@ -49,7 +72,7 @@ function Table({ columns, rows, shownRows = Infinity, title }: Report["sections"
   return (
     <div class="wide" role="region" aria-label={title} tabIndex={0}>
       <h2>
-        {title} <b>{rows.length}</b>
+        {title} <small>{rows.length} {rows.length === 1 ? "row" : "rows"}</small>
       </h2>
       <table>
         <thead>

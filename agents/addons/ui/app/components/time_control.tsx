@@ -1,8 +1,11 @@
 /** Shows an earlier state of the cluster: a slider over the revisions of the store or a recording. */
 import { useEffect, useState } from "preact/hooks";
-import { useShell } from "../context.ts";
+import { type Shell, useShell } from "../context.ts";
+import { currentFork } from "../data/forks.ts";
+import { formatMoment } from "../formats.ts";
 import { type Mark, readMarks } from "../history_marks.ts";
 import {
+  type HistoryClock,
   isRetained,
   LEASES,
   nextTimeOf,
@@ -13,14 +16,25 @@ import {
 } from "../data/history_range.ts";
 import { describeProblem } from "../data/live_list.ts";
 import { listPath, PODS } from "../data/paths.ts";
-import { linkTo, type Route } from "../route.ts";
-import type { Session } from "../data/session.ts";
+import { linkTo, namespaceOf, ownNamespaceOf, type Route } from "../route.ts";
 
 const RECENT_MILLIS = 30 * 60_000;
+const MAX_MARKS = 50;
+
+export function clockOf(
+  { forks, session, user }: Pick<Shell, "forks" | "session" | "user">,
+  route: Route,
+): HistoryClock {
+  const fork = currentFork(forks);
+  // The user of a fork may read all namespaces.
+  if (fork) return { session, namespace: "", startMillis: Date.parse(fork.createdAt) };
+  return { session, namespace: namespaceOf(route) || ownNamespaceOf(user) };
+}
 
 export function TimeControl({ route }: { readonly route: Route }) {
-  const { announce, at, atMillis, local: { recording }, namespace, session } = useShell();
-  const probes = [LEASES, listPath(PODS, namespace)];
+  const shell = useShell();
+  const { announce, at, atMillis, local: { recording }, session } = shell;
+  const clock = clockOf(shell, route);
   const [range, setRange] = useState<Range | null>(recording ?? null);
   useEffect(() => {
     if (at !== "" && range === null) readRange().catch(() => {});
@@ -33,7 +47,7 @@ export function TimeControl({ route }: { readonly route: Route }) {
     );
   };
   const readRange = async () => {
-    const found = recording ?? await retained(session, probes);
+    const found = recording ?? await retained(session, [LEASES, listPath(PODS, clock.namespace)]);
     setRange(found);
     return found;
   };
@@ -68,31 +82,35 @@ export function TimeControl({ route }: { readonly route: Route }) {
         value={at}
         onChange={({ currentTarget }) => go(currentTarget.value)}
       />
-      {range?.probe && <Marks {...{ go, range }} />}
-      {range && atMillis !== null && <TimeChoice {...{ go, readRange }} millis={atMillis} />}
+      {range?.probe && <Marks {...{ go, range }} namespace={namespaceOf(route)} />}
+      {range && atMillis !== null && <TimeChoice {...{ clock, go, readRange }} millis={atMillis} />}
       <output>
         {recording && `${recording.file}, `}revision {at}
         {atMillis !== null && ", "}
         {atMillis !== null &&
           (recording || route.query.time
             ? timeText(atMillis)
-            : <TimeSpan key={`${at} ${atMillis}`} {...{ range }} millis={atMillis} />)}
+            : <TimeSpan key={`${at} ${atMillis}`} {...{ clock, range }} millis={atMillis} />)}
       </output>
       {!recording && <button type="button" onClick={() => show("")}>Now</button>}
     </div>
   );
 }
 
+interface SpanProps {
+  readonly clock: HistoryClock;
+  readonly millis: number;
+  readonly range: Range | null;
+}
+
 /** Revisions have no time of their own, only that of the renewals before and after them. */
-function TimeSpan({ millis, range }: { readonly millis: number; readonly range: Range | null }) {
-  const { at, session } = useShell();
+function TimeSpan({ clock, millis, range }: SpanProps) {
+  const { at } = useShell();
   const [end, setEnd] = useState<number | null>(null);
   useEffect(() => {
-    if (range !== null) nextTimeOf(session, range, Number(at), millis).then(setEnd, () => {});
+    if (range !== null) nextTimeOf(clock, range, Number(at), millis).then(setEnd, () => {});
   }, [range]);
-  return (
-    <>{timeText(millis)} {end === null ? "or later" : `to ${new Date(end).toLocaleTimeString()}`}</>
-  );
+  return <>{timeText(millis)} {end === null ? "or later" : `to ${formatMoment(end, millis)}`}</>;
 }
 
 interface ChoiceProps {
@@ -101,21 +119,24 @@ interface ChoiceProps {
 }
 
 interface TimeProps extends Pick<ChoiceProps, "go"> {
+  readonly clock: HistoryClock;
   readonly millis: number;
   /** The history grows while it is open. */
   readonly readRange: () => Promise<Range>;
 }
 
 /** Revisions are not evenly spread over a day, so the slider alone does not find a time. */
-function TimeChoice({ go, millis, readRange }: TimeProps) {
-  const { announce, session } = useShell();
+function TimeChoice({ clock, go, millis, readRange }: TimeProps) {
+  const { announce } = useShell();
   const local = new Date(millis - new Date(millis).getTimezoneOffset() * 60_000);
   const shown = local.toISOString().slice(0, "2026-01-01T00:00".length);
   const choose = async (form: HTMLFormElement) => {
     const wanted = Date.parse(String(new FormData(form).get("time")));
     const range = await readRange();
-    const revision = await revisionAt(session, range, wanted);
-    if (revision === range.oldest) announce("This is the oldest revision of the history.");
+    const { revision, startMillis } = await revisionAt(clock, range, wanted);
+    if (startMillis !== null) {
+      announce(`The history begins at ${timeText(startMillis)}; this is its oldest state.`);
+    }
     go(`${revision}`);
   };
   return (
@@ -139,11 +160,11 @@ function TimeChoice({ go, millis, readRange }: TimeProps) {
 }
 
 /** The ticks of the slider, and the same changes by name. */
-function Marks({ go, range }: ChoiceProps) {
-  const { at, atMillis, namespace, session } = useShell();
+function Marks({ go, namespace, range }: ChoiceProps & { readonly namespace: string }) {
+  const { at, atMillis, session } = useShell();
   // Events expire after an hour, but an earlier revision has those of its own last hour.
   const earlier = atMillis !== null && atMillis < Date.now() - RECENT_MILLIS ? at : "";
-  const [marks, setMarks] = useState<readonly Mark[]>([]);
+  const [all, setMarks] = useState<readonly Mark[]>([]);
   useEffect(() => {
     let isCurrent = true;
     void readMarks(session, namespace, { ...range, earlier }).then((found) =>
@@ -151,6 +172,7 @@ function Marks({ go, range }: ChoiceProps) {
     );
     return () => void (isCurrent = false);
   }, [range, namespace, earlier]);
+  const marks = all.slice(0, MAX_MARKS);
   if (marks.length === 0) return null;
   return (
     <>
@@ -169,25 +191,22 @@ function Marks({ go, range }: ChoiceProps) {
             {atMillis ? timeText(atMillis) : ""} {text}
           </option>
         ))}
+        {all.length > MAX_MARKS && <option disabled>and {all.length - MAX_MARKS} earlier</option>}
       </select>
     </>
   );
 }
 
 /** The time of a revision; null for the present, or if it is not known. */
-export function useTimeOf(session: Session, at: string): number | null {
+export function useTimeOf(clock: HistoryClock, at: string): number | null {
   const [millis, setMillis] = useState<number | null>(null);
   useEffect(() => {
     let isCurrent = true;
     if (at === "") return;
-    void timeOf(session, at).catch(() => null).then((found) => isCurrent && setMillis(found));
+    void timeOf(clock, at).catch(() => null).then((found) => isCurrent && setMillis(found));
     return () => void (isCurrent = false);
-  }, [at]);
+  }, [at, clock.namespace]);
   return at === "" ? null : millis;
 }
 
-function timeText(millis: number): string {
-  const time = new Date(millis);
-  const isToday = time.toDateString() === new Date().toDateString();
-  return isToday ? time.toLocaleTimeString() : time.toLocaleString();
-}
+const timeText = (millis: number) => formatMoment(millis, Date.now());

@@ -26,7 +26,8 @@ export interface ForkInfo {
   readonly name: string;
   readonly source: string;
   readonly parent: string | null;
-  /** Of its own clock. */
+  /** The times of its own clock. */
+  readonly createdAt: string;
   readonly time: string;
   readonly nodes: number;
   readonly pods: number;
@@ -44,8 +45,13 @@ export function readForks(session: Session): Promise<Forks | null> {
   return session.json(`${FORKS}/forks`).catch(() => null);
 }
 
+/** The fork that serves this page. */
+export function currentFork(all: Forks | null): ForkInfo | undefined {
+  return all?.forks.find(({ name }) => name === all.current);
+}
+
 /** The time of the fork that serves this page; null for a real cluster. */
 export function timeOfFork(all: Forks | null): number | null {
-  const current = all?.forks.find(({ name }) => name === all.current);
+  const current = currentFork(all);
   return current === undefined ? null : Date.parse(current.time);
 }

@@ -1,5 +1,8 @@
 /** The revisions that a server retains, and their times. */
+import type { KubeObject } from "../../../../api/meta.ts";
 import { exactly } from "./live_list.ts";
+import { METADATA } from "./media_types.ts";
+import { listPath, type Located, PODS } from "./paths.ts";
 import { RequestProblem, type Session } from "./session.ts";
 import { firstRevision } from "../../../../client/first_revision.ts";
 
@@ -50,37 +53,92 @@ async function expiryOf(session: Reader, probe: string, at: number) {
   }
 }
 
-/** The leader of the controllers renews its lease every few seconds, so the lease holds the time. */
-export async function timeOf(session: Reader, at: string): Promise<number | null> {
-  const { items } = await session.json(`${LEASES}?${new URLSearchParams(exactly(at))}`);
-  const times: string[] = items.map((one: { spec?: { renewTime?: string } }) =>
-    one.spec?.renewTime ?? ""
-  );
-  return Date.parse(times.sort().at(-1) ?? "") || null;
+/** The source of the times of revisions. */
+export interface HistoryClock {
+  readonly session: Reader;
+  /** The namespace whose objects have the time if the leases don't; "" = all. */
+  readonly namespace: string;
+  /** The creation of the fork that serves the page; absent for a real cluster. */
+  readonly startMillis?: number;
 }
 
-/** The first revision at or after a time, within the range. */
-export function revisionAt(session: Reader, range: Range, millis: number): Promise<number> {
-  return firstRevision(range.oldest - 1, range.newest, async (revision) => {
-    const time = await timeOf(session, `${revision}`).catch((error) =>
-      error instanceof RequestProblem && error.code === 410 ? null : Promise.reject(error)
-    );
-    return time !== null && time >= millis;
-  });
+/** These change often, and most users may read them. */
+const DATED: readonly Located[] = [
+  PODS,
+  { ...PODS, plural: "events" },
+  { ...PODS, plural: "configmaps" },
+  { ...PODS, group: "apps", plural: "deployments" },
+];
+const MAX_DATED = 500;
+
+/** @returns no items if the user may not read them, or if the revision is discarded */
+async function itemsAt(session: Reader, path: string, at: string, accept: string) {
+  const query = new URLSearchParams({ limit: `${MAX_DATED}`, ...exactly(at) });
+  try {
+    return (await session.json(`${path}?${query}`, { accept })).items as KubeObject[] ?? [];
+  } catch (error) {
+    if (error instanceof RequestProblem && [403, 404, 410].includes(error.code)) return [];
+    throw error;
+  }
+}
+
+const latestOf = (times: readonly (string | undefined)[]) =>
+  times.reduce((latest, time) => Math.max(latest, Date.parse(time ?? "") || 0), 0);
+
+/**
+ * The latest time that is known to precede a revision. The leader of the controllers renews its
+ * lease every few seconds. A fork has no leader, and many users may not read the lease; then it is
+ * the time of the last change that they can read.
+ */
+export async function timeOf(clock: HistoryClock, at: string): Promise<number | null> {
+  const { namespace, session, startMillis = 0 } = clock;
+  const leases = await itemsAt(session, LEASES, at, "application/json");
+  const renewedMillis = latestOf(leases.map(({ spec }) => spec?.renewTime));
+  if (renewedMillis > startMillis) return renewedMillis;
+  const lists = await Promise.all(
+    DATED.map((resource) => itemsAt(session, listPath(resource, namespace), at, METADATA)),
+  );
+  const times = lists.flat().flatMap(({ metadata: { creationTimestamp, managedFields = [] } }) => [
+    creationTimestamp,
+    ...managedFields.map(({ time }) => time),
+  ]);
+  return Math.max(latestOf(times), startMillis) || null;
 }
 
 /**
- * The first renewal of a lease after a revision, which was therefore written before that time.
+ * The last revision that is not known to be later than a time.
+ * @returns the first revision that has a time, and that `startMillis`, if the history begins later
+ */
+export async function revisionAt(
+  clock: HistoryClock,
+  { newest, oldest }: Range,
+  millis: number,
+): Promise<{ readonly revision: number; readonly startMillis: number | null }> {
+  const isLater = async (revision: number) => (await timeOf(clock, `${revision}`) ?? 0) > millis;
+  const later = await firstRevision(oldest - 1, newest + 1, isLater);
+  const isCovered = later > newest ||
+    (later > oldest && await timeOf(clock, `${later - 1}`) !== null);
+  if (isCovered) return { revision: later - 1, startMillis: null };
+  return { revision: later, startMillis: await timeOf(clock, `${later}`) };
+}
+
+/**
+ * The first known time after a revision, which was therefore written before that time.
  * @param millis the revision's own `timeOf`
  * @returns null if the range has none
  */
-export async function nextTimeOf(session: Reader, { newest }: Range, at: number, millis: number) {
-  const isLater = async (revision: number) => (await timeOf(session, `${revision}`) ?? 0) > millis;
+export async function nextTimeOf(
+  clock: HistoryClock,
+  { newest }: Range,
+  at: number,
+  millis: number,
+) {
+  const isLater = async (revision: number) => (await timeOf(clock, `${revision}`) ?? 0) > millis;
   // Distant revisions cost the server more, so the search begins nearby.
   for (let [before, step] = [at, 4]; before < newest; before += step, step *= 4) {
     const last = Math.min(before + step, newest);
     if (!await isLater(last)) continue;
-    return await timeOf(session, `${await firstRevision(before, last, isLater)}`);
+    return await timeOf(clock, `${await firstRevision(before, last, isLater)}`);
   }
   return null;
 }

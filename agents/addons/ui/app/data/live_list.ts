@@ -4,7 +4,7 @@
  */
 import type { KubeObject } from "../../../../api/meta.ts";
 import { traitsOf } from "../../../../api/placement.ts";
-import { workloadNameOf } from "../../../../api/workload_problems.ts";
+import { isSuspect, workloadNameOf } from "../../../../api/workload_problems.ts";
 import { type ApiResource, idOf } from "./discovery.ts";
 import { type ExactTimes, exactTimesOf, withoutAgo } from "../exact_times.ts";
 import { timeOfAge } from "../formats.ts";
@@ -86,6 +86,8 @@ export interface ListSource {
   readonly withChanges?: boolean;
   /** True = rows have a `workload`. */
   readonly withWorkloads?: boolean;
+  /** True = rows have an `object`, except those of healthy pods, and those beyond `MAX_SIZED`. */
+  readonly withObjects?: boolean;
   /** Columns that follow from each row alone. */
   readonly derived?: AddedColumns;
   /** True = rows have a `size`, unless there are more than `MAX_SIZED`. */
@@ -106,7 +108,7 @@ export class LiveList {
   isGone = false;
   /** True while the user may not list the resource in all namespaces, but perhaps in one. */
   needsNamespace = false;
-  /** True if rows have a `size`. */
+  /** True if the server sends whole objects, from which rows get their `size` and `object`. */
   isSized = false;
   readonly #session: Session;
   readonly #source: ListSource;
@@ -204,15 +206,9 @@ export class LiveList {
       } catch (error) {
         if (signal.aborted) return;
         const code = error instanceof RequestProblem ? error.code : 0;
-        if (code === GONE && this.#source.at !== "") {
+        if ((code === GONE || isTooNew(error)) && this.#source.at !== "") {
           this.view.clear();
-          const { at, resource } = this.#source;
-          const why = resource.kind === "Secret" ? " The history on disk has no Secrets." : "";
-          return this.#report(`The store no longer retains revision ${at}.${why}`);
-        }
-        if (isTooNew(error) && this.#source.at !== "") {
-          this.view.clear();
-          return this.#report(`This cluster has no revision ${this.#source.at}. Choose "Now".`);
+          return this.#report(describePastProblem(error, this.#source));
         }
         await pause(this.#failed(error, code), signal);
       }
@@ -259,7 +255,7 @@ export class LiveList {
   }
 
   async #load(signal: AbortSignal): Promise<void> {
-    let isSized = this.#source.isSized === true;
+    let isSized = this.#source.isSized === true || this.#source.withObjects === true;
     const read = (page: Readonly<Record<string, string | number>>): Promise<Table> =>
       this.#session.json(this.#path({ ...page, includeObject: this.#included(isSized) }), {
         accept: this.#source.withChanges ? TABLE : SHORT_TABLE,
@@ -272,6 +268,8 @@ export class LiveList {
     this.isGone = this.needsNamespace = false;
     for (;;) {
       const token = table.metadata?.continue;
+      // With a selector, the server does not report the length in advance.
+      if (token && this.view.size > MAX_SIZED) this.isSized = isSized = false;
       // The server encodes the next page while this one is added.
       const next = token ? read({ limit: PAGE, continue: token }) : null;
       this.view.add((table.rows ?? []).map((row) => this.#rowOf(row)));
@@ -354,9 +352,19 @@ export class LiveList {
     if (this.#source.resource.kind === "Node" && object.spec !== undefined) {
       Object.assign(row, { traits: traitsOf(object as KubeObject) });
     }
+    if (this.#retains(object as KubeObject)) {
+      const { managedFields: _, ...rest } = metadata;
+      Object.assign(row, { object: { ...object, metadata: rest } });
+    }
     if (metadata.deletionTimestamp) Object.assign(row, { isTerminating: true });
     if (derived !== undefined) cells.push(...derived.cellsOf(row));
     return this.#extended(row);
+  }
+
+  #retains(object: KubeObject): boolean {
+    const { resource, withObjects } = this.#source;
+    if (!withObjects || this.view.size >= MAX_SIZED) return false;
+    return resource.kind !== "Pod" || (object.spec !== undefined && isSuspect(object));
   }
 }
 
@@ -379,9 +387,30 @@ export async function* linesOf(response: Response): AsyncGenerator<string> {
   if (rest !== "") yield rest;
 }
 
+let unreachable = "The server can't be reached.";
+
+/** A fork runs on the user's machine, and closes its port when it is discarded. */
+export function describeServerAsFork(name: string): void {
+  unreachable = `Fork ${name} was discarded, or its process has ended.`;
+}
+
+/** The text for a failed list at a revision. */
+export function describePastProblem(
+  error: unknown,
+  { at, resource }: Pick<ListSource, "at" | "resource">,
+): string {
+  if (isTooNew(error)) return `This cluster has no revision ${at}. Choose "Now".`;
+  // The server has a clearer message for a revision before the creation of the user's namespace.
+  const isDiscarded = error instanceof RequestProblem && error.code === GONE &&
+    !error.message.includes("permission");
+  if (!isDiscarded) return describeProblem(error);
+  const why = resource.kind === "Secret" ? " The history on disk has no Secrets." : "";
+  return `The store no longer retains revision ${at}.${why}`;
+}
+
 /** One sentence for the user. */
 export function describeProblem(error: unknown): string {
   if (error instanceof RequestProblem) return `${error.message.trim().replace(/\.?$/, "")}.`;
-  if (error instanceof TypeError) return "The server can't be reached.";
+  if (error instanceof TypeError) return unreachable;
   return `${error instanceof Error ? error.message : error}.`;
 }

@@ -63,6 +63,8 @@ export class Session {
   onLeft: () => void = () => {};
   /** Called when another tab has signed in after the session of this one has expired. */
   onSignedIn: () => void = () => {};
+  /** Called with the server's warnings about a change of an object. */
+  onWarnings: (subject: string, warnings: readonly string[]) => void = () => {};
   #hasExpired = false;
   #token = sessionStorage.getItem(TOKEN_KEY);
   readonly #tabs = new BroadcastChannel(CHANNEL);

@@ -6,6 +6,7 @@ import { jsonPatchOf, mergeFields } from "../fields.ts";
 import { changesSince, withoutServerFields } from "../object_state.ts";
 import { listPath, type Located, objectPath, type Place, type Target } from "./paths.ts";
 import { type RequestOptions, RequestProblem, type Session } from "./session.ts";
+import { parseWarnings } from "./warnings.ts";
 
 const MANAGER = "balsa-ui";
 /** By default, the server names the browser as the author, and drops unknown fields. */
@@ -72,13 +73,17 @@ export async function write(
     const before = await readObject(session, seen).catch((error) =>
       seen.object === null && error.code === FORBIDDEN ? null : Promise.reject(error)
     );
-    const outdated = outdatedOf(seen.object, before, (path) => dependsOn(change, path));
+    const outdated = outdatedOf(seen.object, before, (path) => dependsOn(change, path)) ??
+      conflictOf(seen.object, before, change);
     if (outdated !== null) throw outdated;
     const { path, ...options } = requestOf(seen, before, change, isDryRun);
     try {
       const force = change.kind === "apply" && change.isForced ? "force=true&" : "";
       const url = `${path}?${force}${PARAMETERS}${isDryRun ? "&dryRun=All" : ""}`;
-      return { before, after: await exactJson(session, url, options) };
+      const response = await session.request(url, { ...options, accept: "application/json" });
+      const warnings = parseWarnings(response.headers.get("warning") ?? "");
+      if (warnings.length > 0) session.onWarnings(subjectOf(seen), warnings);
+      return { before, after: parseExactJson(await response.text()) };
     } catch (error) {
       if (error instanceof TypeError && !isDryRun) {
         throw new Error("The connection failed, and the change may or may not have been made");
@@ -90,6 +95,10 @@ export async function write(
       if (!isRace || attempt === MAX_ATTEMPTS) throw error;
     }
   }
+}
+
+function subjectOf({ name, namespace, resource }: Place): string {
+  return `${resource.plural} ${namespace && `${namespace}/`}${name}`;
 }
 
 /** @returns null if there is no such object */
@@ -134,6 +143,9 @@ function dependsOn(change: Change, path: string): boolean {
   // Controllers begin to change an object as soon as it exists.
   if (change.kind === "adopt") return false;
   if (change.kind === "delete") return !change.changing.includes(path);
+  // A controller follows each cordon with a taint.
+  const isCordon = change.kind === "patch" && change.patch.spec?.unschedulable !== undefined;
+  if (isCordon) return !path.startsWith("spec.taints");
   // A new template is meant for any number of pods, which an autoscaler changes all the time.
   const isOfTemplate = change.kind === "patch" && change.patch.spec?.template !== undefined;
   return !isOfTemplate || path !== "spec.replicas";
@@ -149,8 +161,20 @@ export function outdatedOf(
   if (latest === null) return new Outdated(DELETED, null);
   if (seen.metadata.uid !== latest.metadata.uid) return new Outdated(REPLACED, latest);
   const paths = changesSince(seen, latest).map(([path]) => path).filter(matters);
+  return changedBy(latest, paths);
+}
+
+/** PURE. Others may change the status meanwhile, but not in a field that the user has edited. */
+function conflictOf(base: Json, latest: KubeObject | null, change: Change): Outdated | null {
+  if (change.kind !== "edit") return null;
+  const { conflicts } = mergeFields({ base, own: change.edited, theirs: latest }, "own");
+  return changedBy(latest, conflicts.map(([path]) => path));
+}
+
+function changedBy(latest: KubeObject | null, paths: readonly string[]): Outdated | null {
   if (paths.length === 0) return null;
-  const named = [...paths.slice(0, MAX_NAMED), ...paths.length > MAX_NAMED ? ["…"] : []];
+  const named = paths.slice(0, MAX_NAMED);
+  if (paths.length > MAX_NAMED) named.push(`and ${paths.length - MAX_NAMED} more`);
   const message = `Others have changed the object meanwhile (${named.join(", ")})`;
   return new Outdated(message, latest, paths);
 }

@@ -1,10 +1,12 @@
 /**
  * The questions of `balsa advise`: `advise/nodes`, `advise/resilience`,
- * `advise/start/KIND/NAMESPACE/NAME` and `advise/apply`.
+ * `advise/start/KIND/NAMESPACE/NAME`, `advise/fit` and `advise/apply`.
  */
+import type { ComponentChildren } from "preact";
 import { useEffect } from "preact/hooks";
+import { Button, Form } from "../components/button.tsx";
 import { useShell } from "../context.ts";
-import { useTypedText } from "../drafts.ts";
+import { type Draft, useDraft, useTypedText } from "../drafts.ts";
 import { FileChoice } from "../components/file_choice.tsx";
 import { NoForks } from "./fork_page.tsx";
 import { ReportView, useReport } from "../components/report_view.tsx";
@@ -14,6 +16,7 @@ const QUESTIONS = new Map([
   ["nodes", "Which nodes can be removed?"],
   ["resilience", "What can go down?"],
   ["start", "When will it start?"],
+  ["fit", "Will it fit?"],
   ["apply", "What will this change do?"],
 ]);
 
@@ -34,13 +37,23 @@ export function AdvisePage({ route }: { readonly route: Route }) {
           </a>
         ))}
       </header>
-      {question === "start"
-        ? <Start key={subject.join("/")} subject={subject} />
-        : question === "resilience"
-        ? <Resilience />
-        : <FromText key={question} isChange={question === "apply"} />}
+      {formOf(question, subject)}
     </section>
   );
+}
+
+function formOf(question: string, subject: readonly string[]) {
+  switch (question) {
+    case "start":
+      return <Start key={subject.join("/")} subject={subject} />;
+    case "resilience":
+      return <Resilience />;
+    case "fit":
+    case "apply":
+      return <Manifests key={question} topic={question} />;
+    default:
+      return <Nodes />;
+  }
 }
 
 /** The values of `balsa advise nodes --reserve`. */
@@ -51,54 +64,107 @@ const RESERVES = {
   zone: "the loss of a zone",
 };
 
-function reserveOf(form: HTMLFormElement) {
-  const fields = new FormData(form);
-  return {
-    reserves: fields.getAll("reserve"),
-    headroomPercent: Number(fields.get("headroom")),
-    keep: String(fields.get("keep")).split(/[\s,]+/).filter(Boolean),
-  };
+/** The form of the advice on nodes. `text` has the nodes to keep. */
+interface Settings extends Draft {
+  readonly reserves: readonly string[];
+  readonly headroom: string;
 }
 
-function Reserve() {
+const NO_SETTINGS: Settings = { text: "", isUnsaved: false, reserves: [], headroom: "0" };
+
+interface ReserveProps {
+  readonly settings: Settings;
+  readonly set: (settings: Settings) => void;
+}
+
+function Reserve({ set, settings }: ReserveProps) {
+  const { headroom, reserves, text } = settings;
+  const toggle = (toggled: string) =>
+    Object.keys(RESERVES).filter((one) => reserves.includes(one) !== (one === toggled));
   return (
     <fieldset>
       <legend>Keep room for</legend>
-      {Object.entries(RESERVES).map(([value, text]) => (
+      {Object.entries(RESERVES).map(([value, label]) => (
         <label key={value}>
-          <input type="checkbox" name="reserve" value={value} /> {text}
+          <input
+            type="checkbox"
+            name="reserve"
+            value={value}
+            checked={reserves.includes(value)}
+            onChange={() => set({ ...settings, reserves: toggle(value) })}
+          />{" "}
+          {label}
         </label>
       ))}
       <div>
         <label>
-          Headroom in % <input type="number" name="headroom" min={0} max={99} defaultValue="0" />
+          Headroom in %{" "}
+          <input
+            type="number"
+            name="headroom"
+            min={0}
+            max={99}
+            value={headroom}
+            onInput={({ currentTarget }) => set({ ...settings, headroom: currentTarget.value })}
+          />
         </label>
         <label>
-          Nodes to keep <input name="keep" placeholder="NAME or KEY=VALUE" />
+          Nodes to keep{" "}
+          <input
+            name="keep"
+            placeholder="NAME or KEY=VALUE"
+            value={text}
+            onInput={({ currentTarget }) => set({ ...settings, text: currentTarget.value })}
+          />
         </label>
       </div>
     </fieldset>
   );
 }
 
-/** The text is a change, or an optional table of prices. */
-function FromText({ isChange }: { readonly isChange: boolean }) {
-  const { namespace } = useShell();
+function Nodes() {
+  const draft = useDraft<Settings>("reserve");
+  const settings = draft.get() ?? NO_SETTINGS;
+  const inputOf = (prices: string) => ({
+    prices: prices.trim() === "" ? undefined : prices,
+    reserves: settings.reserves,
+    headroomPercent: Number(settings.headroom),
+    keep: settings.text.split(/[\s,]+/).filter(Boolean),
+  });
+  return (
+    <FromText topic="nodes" inputOf={inputOf}>
+      <Reserve settings={settings} set={draft.set} />
+    </FromText>
+  );
+}
+
+function Manifests({ topic }: { readonly topic: string }) {
+  const namespace = useShell().namespace || undefined;
+  return <FromText topic={topic} inputOf={(manifests) => ({ manifests, namespace })} />;
+}
+
+interface FromTextProps {
+  readonly topic: string;
+  /** The request's body for a text. */
+  readonly inputOf: (text: string) => object;
+  /** Further fields. */
+  readonly children?: ComponentChildren;
+}
+
+/** The text has manifests, or an optional table of prices. */
+function FromText({ children, inputOf, topic }: FromTextProps) {
+  const isChange = topic !== "nodes";
   const { markUsed, replace, text, type } = useTypedText(isChange ? "change" : "prices");
   const advice = useReport();
+  const input = inputOf(text);
+  const simulate = () => {
+    markUsed();
+    return advice.read(`advise/${topic}`, input);
+  };
   return (
     <>
-      <form
-        onSubmit={(event) => {
-          event.preventDefault();
-          markUsed();
-          const given = text.trim() === "" ? undefined : text;
-          void (isChange
-            ? advice.read("advise/apply", { manifests: text, namespace: namespace || undefined })
-            : advice.read("advise/nodes", { prices: given, ...reserveOf(event.currentTarget) }));
-        }}
-      >
-        {!isChange && <Reserve />}
+      <Form onSubmit={simulate}>
+        {children}
         <label class="field">
           {isChange
             ? "Objects as YAML or JSON. They are applied to a fork, not to the cluster."
@@ -113,10 +179,10 @@ function FromText({ isChange }: { readonly isChange: boolean }) {
         </label>
         <div class="buttons">
           <FileChoice setText={replace} />
-          <button type="submit" class="main" disabled={advice.isBusy}>Simulate</button>
+          <Button disabled={advice.isBusy}>Simulate</Button>
         </div>
-      </form>
-      <ReportView {...advice} />
+      </Form>
+      <ReportView {...advice} input={input} />
     </>
   );
 }
@@ -126,17 +192,10 @@ function Resilience() {
   return (
     <>
       <p>Finds the workloads that a failed node or zone, or an upgrade of all nodes, takes down.</p>
-      <div class="buttons">
-        <button
-          type="button"
-          class="main"
-          disabled={advice.isBusy}
-          onClick={() => advice.read("advise/resilience", {})}
-        >
-          Simulate
-        </button>
-      </div>
-      <ReportView {...advice} />
+      <Form class="buttons" onSubmit={() => advice.read("advise/resilience", {})}>
+        <Button disabled={advice.isBusy}>Simulate</Button>
+      </Form>
+      <ReportView {...advice} input={{}} />
     </>
   );
 }
@@ -145,27 +204,25 @@ function Start({ subject }: { readonly subject: readonly string[] }) {
   const shell = useShell();
   const [kind = "Pod", namespace = shell.namespace || "default", name = ""] = subject;
   const advice = useReport();
-  const read = () => void advice.read("advise/start", { kind, namespace, name });
+  const input = { kind, namespace, name };
+  const read = () => advice.read("advise/start", input);
   useEffect(() => void (name !== "" && read()), []);
+  const submit = async (form: HTMLFormElement) => {
+    const fields = [...new FormData(form).values()].map(String);
+    if (fields.join() === subject.join()) await read();
+    else location.hash = linkTo("advise", ["start", ...fields]);
+  };
   return (
     <>
-      <form
-        class="bar"
-        onSubmit={(event) => {
-          event.preventDefault();
-          const fields = [...new FormData(event.currentTarget).values()].map(String);
-          if (fields.join() === subject.join()) read();
-          else location.hash = linkTo("advise", ["start", ...fields]);
-        }}
-      >
+      <Form class="bar" onSubmit={submit}>
         <select name="kind" aria-label="Kind">
           {["Pod", "Job"].map((one) => <option key={one} selected={one === kind}>{one}</option>)}
         </select>
         <input required name="namespace" aria-label="Namespace of it" defaultValue={namespace} />
         <input required name="name" aria-label="Name" placeholder="name" defaultValue={name} />
-        <button type="submit" class="main" disabled={advice.isBusy}>Estimate</button>
-      </form>
-      <ReportView {...advice} />
+        <Button disabled={advice.isBusy}>Estimate</Button>
+      </Form>
+      <ReportView {...advice} input={input} />
     </>
   );
 }

@@ -4,6 +4,7 @@ import { useShell } from "../context.ts";
 import { create, type Outcome } from "../create.ts";
 import { idOf } from "../data/discovery.ts";
 import { useTypedText } from "../drafts.ts";
+import { Button, Form } from "../components/button.tsx";
 import { FieldTable } from "../components/field_table.tsx";
 import { FileChoice } from "../components/file_choice.tsx";
 import { describeProblem } from "../data/live_list.ts";
@@ -72,12 +73,7 @@ export function CreatePage() {
         <FileChoice setText={replace} />
       </header>
       <DeploymentForm setText={replace} />
-      <form
-        onSubmit={(event) => {
-          event.preventDefault();
-          void applyAll();
-        }}
-      >
+      <Form onSubmit={applyAll}>
         <YamlEditor
           label="Objects as YAML or JSON"
           resource={resources.find((one) => one.kind === kind)}
@@ -85,9 +81,9 @@ export function CreatePage() {
           setText={type}
         />
         <div class="buttons">
-          <button type="submit" class="main" disabled={isBusy || text.trim() === ""}>Apply</button>
+          <Button disabled={isBusy || text.trim() === ""}>Apply</Button>
         </div>
-      </form>
+      </Form>
       {problem && <p class="problem" role="alert">{problem}</p>}
       <ul class="results">
         {results.map((result, at) => (
@@ -141,14 +137,15 @@ function ResultView({ isBusy, isStale, name, onUpdate, outcome }: ResultProps) {
           {outcome.managers.length > 0 && (
             <p>The update overwrites fields that were set by {outcome.managers.join(", ")}.</p>
           )}
-          <button type="button" disabled={isBusy} onClick={() => onUpdate(outcome.update)}>
-            Update {name}
-          </button>
+          <Button disabled={isBusy} onPress={() => onUpdate(outcome.update)}>Update {name}</Button>
         </>
       )}
     </>
   );
 }
+
+/** A field of the type `number` would silently turn `80,81` into 8081. */
+const WHOLE_NUMBER = { inputMode: "numeric", pattern: "\\d{1,9}", title: "One whole number" };
 
 /** The fields that every application needs; the text has room for the rest. */
 function DeploymentForm({ setText }: { readonly setText: (text: string) => void }) {
@@ -172,6 +169,7 @@ function DeploymentForm({ setText }: { readonly setText: (text: string) => void 
           {label}{" "}
           <input
             required={name !== "port"}
+            {...name === "replicas" || name === "port" ? WHOLE_NUMBER : {}}
             value={fields[name]}
             onInput={({ currentTarget: { value } }) => setFields({ ...fields, [name]: value })}
           />

@@ -1,43 +1,52 @@
 /** The scheduling explanation of a pod, as of `balsa explain pod`. */
-import { useEffect, useState } from "preact/hooks";
+import { useState } from "preact/hooks";
 import type { WorkloadName } from "../../../../api/workload_problems.ts";
 import type { ExplainedNode, ExplainedPod } from "../../scheduling/questions.ts";
 import { ActionBar } from "../components/action_bar.tsx";
-import { useBackKey, useShell } from "../context.ts";
+import { More } from "../components/more.tsx";
+import { useBackKey, useLiveList, useShell } from "../context.ts";
 import { findResource, idOf } from "../data/discovery.ts";
-import { describeProblem } from "../data/live_list.ts";
+import { formatMoment } from "../formats.ts";
 import { linkTo, type Route } from "../route.ts";
-import { askScheduler } from "../data/scheduler_client.ts";
+import { useNodesVersion, useSchedulerAnswer } from "../scheduler_answer.ts";
 import { actionOf, fixOf } from "../scheduling_fixes.ts";
 
 /** More nodes with the same result teach nothing. */
 const MAX_NODES = 200;
 const MAX_CORDONED = 3;
 
+/** Follows the pod and the nodes. Other pods change too often for that. */
+function useExplanation(namespace: string, name: string, prefersBinding: boolean) {
+  const { at, resources } = useShell();
+  const followed = (id: string) => at === "" ? findResource(resources, id) : undefined;
+  const pod = useLiveList(followed("pods"), namespace, { fieldSelector: `metadata.name=${name}` });
+  const nodes = useLiveList(followed("nodes"), "", { isSized: true });
+  const nodesVersion = useNodesVersion(nodes);
+  const [checks, setChecks] = useState(0);
+  const lost = pod?.problem ?? nodes?.problem ?? null;
+  const isLoaded = [pod, nodes].every((list) => list === null || list.isComplete || list.problem);
+  const version = `${checks} ${lost === null} ${pod?.view.shown[0]?.version} ${nodesVersion}`;
+  const question = { namespace, name, at, prefersBinding };
+  const result = useSchedulerAnswer("explain", question, isLoaded ? version : null);
+  return { ...result, lost, checkAgain: () => setChecks(checks + 1) };
+}
+
 export function ExplainPage({ route }: { readonly route: Route }) {
-  const { at, session } = useShell();
+  const { at } = useShell();
   const [namespace = "", name = ""] = route.parts;
   const prefersBinding = at === "" && route.query.state !== "now";
-  const [found, setFound] = useState<ExplainedPod | null>(null);
-  const [problem, setProblem] = useState<string | null>(null);
+  const explanation = useExplanation(namespace, name, prefersBinding);
+  const { answer: found, checkAgain, isOutdated, lost, millis = 0, problem } = explanation;
   useBackKey(linkTo("object", ["pods", namespace, name]));
-  useEffect(() => {
-    let isCurrent = true;
-    const show = (pod: ExplainedPod | null, text: string | null) => {
-      if (!isCurrent) return;
-      setFound(pod);
-      setProblem(text);
-    };
-    askScheduler(session, "explain", { namespace, name, at, prefersBinding })
-      .then((pod) => show(pod, null), (error) => show(null, describeProblem(error)));
-    return () => void (isCurrent = false);
-  }, [namespace, name, at, prefersBinding]);
   return (
-    <section class="explain">
+    <section class="explain" aria-busy={found && isOutdated}>
       <h1>
         Scheduling of <a href={linkTo("object", ["pods", namespace, name])}>{namespace}/{name}</a>
       </h1>
-      {!found && !problem && <p role="status">Checking the nodes…</p>}
+      {lost && !problem && (
+        <p class="problem" role="status">{found && "This page may be out of date. "}{lost}</p>
+      )}
+      {!found && !problem && !lost && <p role="status">Checking the nodes…</p>}
       {problem && <p class="problem" role="alert">{problem}</p>}
       {found?.binding && (
         <p>
@@ -47,7 +56,14 @@ export function ExplainPage({ route }: { readonly route: Route }) {
           </a>
         </p>
       )}
-      {found && !found.binding && at === "" && <p>In the current state of the cluster.</p>}
+      {found && !found.binding && at === "" && (
+        <p>
+          In the current state of the cluster, as of {formatMoment(millis, Date.now())}.{" "}
+          <button type="button" disabled={isOutdated} onClick={checkAgain}>
+            {isOutdated ? "Checking again…" : "Check again"}
+          </button>
+        </p>
+      )}
       {found?.staleNote && (
         <p class="waiting">
           <b>{found.staleNote}</b>
@@ -64,7 +80,7 @@ export function ExplainPage({ route }: { readonly route: Route }) {
 
 function Cordoned({ nodes }: NodesProps) {
   const resource = findResource(useShell().resources, "nodes")!;
-  return nodes.slice(0, MAX_CORDONED).map(({ name }) => (
+  const shown = nodes.slice(0, MAX_CORDONED).map(({ name }) => (
     <div key={name} class="bar">
       <p>
         It would fit on{" "}
@@ -79,6 +95,12 @@ function Cordoned({ nodes }: NodesProps) {
       </span>
     </div>
   ));
+  return (
+    <>
+      {shown}
+      <More count={nodes.length - MAX_CORDONED} noun="further cordoned node" />
+    </>
+  );
 }
 
 function Relaxations({ pendingOf, relaxations: rows, staleNote }: ExplainedPod) {
@@ -152,6 +174,7 @@ function Scores({ nodes }: NodesProps) {
           </tbody>
         </table>
       </div>
+      <More count={nodes.length - MAX_NODES} noun="further node" />
     </>
   );
 }
@@ -177,6 +200,7 @@ function Rejections({ nodes }: NodesProps) {
                     {members.slice(0, MAX_NODES).map(({ name, reasons }) => (
                       <div key={name} title={reasons.join("\n")}>{name}</div>
                     ))}
+                    <More count={members.length - MAX_NODES} noun="further node" />
                   </details>
                 )}
               </td>
@@ -192,6 +216,7 @@ function Rejections({ nodes }: NodesProps) {
           ))}
         </tbody>
       </table>
+      <More count={groups.length - MAX_NODES} noun="further reason" />
     </>
   );
 }

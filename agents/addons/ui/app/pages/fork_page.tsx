@@ -1,13 +1,16 @@
 /** Forks of the cluster in virtual time, and advice from them: `balsa fork` and `balsa advise`. */
 import { useEffect, useState } from "preact/hooks";
+import { Button, Form } from "../components/button.tsx";
 import { useShell } from "../context.ts";
 import { type ForkInfo, FORKS, type Forks } from "../data/forks.ts";
 import { describeProblem } from "../data/live_list.ts";
 import { segment } from "../data/paths.ts";
 import { Omissions, ReportView, useReport } from "../components/report_view.tsx";
 import { linkTo } from "../route.ts";
+import { whileVisible } from "../data/while_visible.ts";
 
 const LOOPBACK = /^(localhost|127\.[\d.]+|\[::1\])$/;
+const REFRESH_MILLIS = 3_000;
 
 export function NoForks() {
   return (
@@ -27,33 +30,55 @@ export function NoForks() {
   );
 }
 
-export function ForkPage() {
-  const { forks, local, readForks, session } = useShell();
-  const [name, setName] = useState("");
+/** Sends the requests of one part of the page, which shows their state next to its controls. */
+function useSend() {
+  const { readForks, session } = useShell();
   const [problem, setProblem] = useState<string | null>(null);
   const [isBusy, setBusy] = useState(false);
-  useEffect(() => void readForks(), []);
-  if (forks === null) return <NoForks />;
-  const current = forks.forks.find((one) => one.name === forks.current);
-  const send = async (method: string, path: string, body?: object) => {
+  const send: Send = async (method, path, body) => {
     setBusy(true);
     setProblem(null);
-    await session.json(`${FORKS}/${path}`, { method, body })
-      .catch((error) => setProblem(describeProblem(error)));
+    const failure = await session.json(`${FORKS}/${path}`, { method, body })
+      .then(() => null, describeProblem);
     await readForks();
+    setProblem(failure);
     setBusy(false);
+    return failure === null;
+  };
+  const state = (
+    <>
+      {isBusy && <p role="status">Waiting for the fork…</p>}
+      {problem && <p class="problem" role="alert">{problem}</p>}
+    </>
+  );
+  return { isBusy, send, state };
+}
+
+export function ForkPage() {
+  const { forks, local, readForks } = useShell();
+  const [name, setName] = useState("");
+  const { isBusy, send, state } = useSend();
+  const [isOutdated, setOutdated] = useState(false);
+  // Forks have no watch, and commands in a terminal change them too.
+  useEffect(() => {
+    const run = new AbortController();
+    const refresh = async () => setOutdated(!await readForks());
+    void whileVisible(run.signal, refresh, () => REFRESH_MILLIS);
+    return () => run.abort();
+  }, []);
+  if (forks === null) return <NoForks />;
+  const current = forks.forks.find((one) => one.name === forks.current);
+  const create = async () => {
+    if (await send("POST", "forks", name === "" ? {} : { name })) setName("");
   };
   return (
     <section>
-      {current && <Current {...{ current, forks, isBusy, send }} />}
+      {isOutdated && (
+        <p class="problem" role="status">This page may be out of date: the forks can't be read.</p>
+      )}
+      {current && <Current {...{ current, forks }} />}
       <section>
-        <form
-          class="bar"
-          onSubmit={(event) => {
-            event.preventDefault();
-            void send("POST", "forks", name === "" ? {} : { name }).then(() => setName(""));
-          }}
-        >
+        <Form class="bar" onSubmit={create}>
           <h1>Forks</h1>
           <input
             aria-label="Name of the fork"
@@ -61,13 +86,12 @@ export function ForkPage() {
             value={name}
             onInput={({ currentTarget }) => setName(currentTarget.value.trim())}
           />
-          <button type="submit" class="main" disabled={isBusy}>
+          <Button disabled={isBusy}>
             Fork {current?.name ?? (local.recording ? "the end of the recording" : "the cluster")}
-          </button>
+          </Button>
           <a href={linkTo("advise")}>Advice on nodes, start times and changes</a>
-        </form>
-        {isBusy && <p role="status">Waiting for the fork…</p>}
-        {problem && <p class="problem" role="alert">{problem}</p>}
+        </Form>
+        {state}
         <p>
           A fork is a copy with simulated nodes and a clock of its own. Nothing is written to the
           original.
@@ -90,7 +114,8 @@ export function ForkPage() {
   );
 }
 
-type Send = (method: string, path: string, body?: object) => Promise<void>;
+/** @returns false if the request has failed */
+type Send = (method: string, path: string, body?: object) => Promise<boolean>;
 
 const factsOf = ({ nodes, parent, pods, source, time }: ForkInfo) =>
   `of ${parent ?? source}: ${nodes} nodes, ${pods} pods, ${new Date(time).toLocaleString()}`;
@@ -103,6 +128,8 @@ function Other({ fork, send }: { readonly fork: ForkInfo; readonly send: Send })
       ({ url }) => /^https:/.test(url) && open(url, "_blank", "noopener"),
       (error) => announce(describeProblem(error)),
     );
+  const discard = () =>
+    confirm(`Discard fork ${fork.name}? Its changes are lost.`) && send("DELETE", path);
   return (
     <tr>
       <td>
@@ -110,8 +137,7 @@ function Other({ fork, send }: { readonly fork: ForkInfo; readonly send: Send })
       </td>
       <td>{factsOf(fork)}</td>
       <td class="number">
-        <button type="button" onClick={visit}>Open</button>{" "}
-        <button type="button" onClick={() => send("DELETE", path)}>Discard</button>
+        <Button onPress={visit}>Open</Button> <Button onPress={discard}>Discard</Button>
       </td>
     </tr>
   );
@@ -120,29 +146,25 @@ function Other({ fork, send }: { readonly fork: ForkInfo; readonly send: Send })
 interface CurrentProps {
   readonly current: ForkInfo;
   readonly forks: Forks;
-  readonly isBusy: boolean;
-  readonly send: Send;
 }
 
-function Current({ current, forks, isBusy, send }: CurrentProps) {
+function Current({ current, forks }: CurrentProps) {
+  const { isBusy, send, state } = useSend();
   const [duration, setDuration] = useState("1h");
-  const [against, setAgainst] = useState("");
+  const [chosen, setAgainst] = useState("");
+  // The chosen fork can be discarded, or its clock advanced.
+  const other = forks.forks.find(({ name }) => name === chosen);
+  const against = other?.name ?? "";
   const diff = useReport();
   useEffect(() => {
     void diff.read(`diff${against && `?${new URLSearchParams({ against })}`}`);
-  }, [current.time, against]);
+  }, [current.time, against, other?.time]);
   return (
     <section>
       <h1>
         Fork {current.name} <b>{factsOf(current)}</b>
       </h1>
-      <form
-        class="bar"
-        onSubmit={(event) => {
-          event.preventDefault();
-          void send("POST", "advance", { duration });
-        }}
-      >
+      <Form class="bar" onSubmit={() => send("POST", "advance", { duration })}>
         <input
           required
           aria-label="Duration, such as 90s or 2h"
@@ -150,7 +172,7 @@ function Current({ current, forks, isBusy, send }: CurrentProps) {
           value={duration}
           onInput={({ currentTarget }) => setDuration(currentTarget.value)}
         />
-        <button type="submit" class="main" disabled={isBusy}>Advance the clock</button>
+        <Button disabled={isBusy}>Advance the clock</Button>
         <label>
           Compare with{" "}
           <select value={against} onChange={({ currentTarget }) => setAgainst(currentTarget.value)}>
@@ -160,7 +182,8 @@ function Current({ current, forks, isBusy, send }: CurrentProps) {
             ))}
           </select>
         </label>
-      </form>
+      </Form>
+      {state}
       <ReportView {...diff} />
       {diff.report === null && <Omissions omissions={current.omissions} />}
     </section>

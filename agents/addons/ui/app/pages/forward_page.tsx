@@ -5,6 +5,7 @@
 import { useEffect, useRef, useState } from "preact/hooks";
 import type { KubeObject } from "../../../../api/meta.ts";
 import { protocolsOf } from "../../terminal/channels.ts";
+import { Button, Form } from "../components/button.tsx";
 import { useBackKey, useShell } from "../context.ts";
 import { plainText } from "../formats.ts";
 import { describeProblem } from "../data/live_list.ts";
@@ -87,12 +88,9 @@ function Forwards({ target }: { readonly target: ForwardTarget }) {
   }, []);
   return (
     <>
-      <form
+      <Form
         class="bar"
-        onSubmit={(event) => {
-          event.preventDefault();
-          void send("POST", FORWARDS, { ...target, localPort: Number(localPort) });
-        }}
+        onSubmit={() => send("POST", FORWARDS, { ...target, localPort: Number(localPort) })}
       >
         <label>
           Local port{" "}
@@ -103,8 +101,8 @@ function Forwards({ target }: { readonly target: ForwardTarget }) {
             onInput={({ currentTarget }) => setLocalPort(currentTarget.value)}
           />
         </label>
-        <button type="submit" class="main">Forward</button>
-      </form>
+        <Button>Forward</Button>
+      </Form>
       {problem && <p class="problem" role="alert">{problem}</p>}
       <table>
         <tbody>
@@ -117,9 +115,7 @@ function Forwards({ target }: { readonly target: ForwardTarget }) {
                 → {namespace}/{pod}:{port} <span class="bad">{problem}</span>
               </td>
               <td class="number">
-                <button type="button" onClick={() => send("DELETE", `${FORWARDS}/${localPort}`)}>
-                  Stop
-                </button>
+                <Button onPress={() => send("DELETE", `${FORWARDS}/${localPort}`)}>Stop</Button>
               </td>
             </tr>
           ))}
@@ -161,13 +157,7 @@ function Request({ target }: { readonly target: ForwardTarget }) {
   };
   return (
     <>
-      <form
-        class="bar"
-        onSubmit={(event) => {
-          event.preventDefault();
-          send();
-        }}
-      >
+      <Form class="bar" onSubmit={send}>
         <label>
           GET{" "}
           <input
@@ -177,8 +167,8 @@ function Request({ target }: { readonly target: ForwardTarget }) {
             onInput={({ currentTarget }) => setPath(currentTarget.value)}
           />
         </label>
-        <button type="submit">Send</button>
-      </form>
+        <Button>Send</Button>
+      </Form>
       {problem && <p class="problem" role="alert">{problem}</p>}
       {response && <pre class="log" tabIndex={0} aria-label="Response">{response}</pre>}
     </>

@@ -8,7 +8,7 @@ import { type ApiResource, findResource, idOf } from "../data/discovery.ts";
 import { formatAge, toneOf } from "../formats.ts";
 import { delayOfDeletion } from "../delays.ts";
 import { textOf } from "../edit.ts";
-import { describeProblem, exactly } from "../data/live_list.ts";
+import { describePastProblem, describeProblem, exactly } from "../data/live_list.ts";
 import { ObjectData } from "../components/object_data.tsx";
 import { ObjectText, useEdit } from "../components/object_text.tsx";
 import { OwnPods, OwnProblems } from "../components/own_pods.tsx";
@@ -131,7 +131,7 @@ function State({ hasExisted, object, problem, subject }: Followed & { readonly s
 function Current(target: Target) {
   const { name, namespace, resource } = target;
   const { onRead, ...followed } = useFollowed(target);
-  const { object } = followed;
+  const { object, problem } = followed;
   const isEdited = useEdit(target).get() !== undefined;
   const node = { nodes: name, pods: object?.spec?.nodeName }[idOf(resource)];
   return (
@@ -148,9 +148,11 @@ function Current(target: Target) {
           )}
         </Details>
       )}
-      <Part name="The events">
-        <Events kind={resource.kind} {...{ namespace, name }} />
-      </Part>
+      {(object !== undefined || problem) && (
+        <Part name="The events">
+          <Events kind={resource.kind} {...{ namespace, name, object }} />
+        </Part>
+      )}
       {(object || isEdited) && (
         <Yaml resource={resource}>
           <ObjectText {...target} object={object ?? null} onRead={onRead} />
@@ -172,7 +174,7 @@ function Earlier({ resource, namespace, name }: Target) {
       if (list.items.length === 0) return { problem: `${name} did not exist at revision ${at}.` };
       return { object: { ...itemOf(list, list.items[0]), kind: resource.kind } };
     };
-    void read().catch((error) => ({ problem: describeProblem(error) }))
+    void read().catch((error) => ({ problem: describePastProblem(error, { at, resource }) }))
       .then((result) => isCurrent && setFound({ at, ...result }));
     return () => void (isCurrent = false);
   }, [at]);
@@ -182,9 +184,11 @@ function Earlier({ resource, namespace, name }: Target) {
       <Heading {...{ resource, namespace, name, object }} />
       <State {...{ object, problem }} subject={`${resource.kind} ${name}`} />
       {object && <Details {...{ object, resource }} />}
-      <Part name="The events">
-        <Events kind={resource.kind} {...{ namespace, name }} />
-      </Part>
+      {(object !== undefined || problem) && (
+        <Part name="The events">
+          <Events kind={resource.kind} {...{ namespace, name, object }} />
+        </Part>
+      )}
       {object && (
         <Yaml resource={resource}>
           <EarlierText object={object} />
@@ -269,18 +273,29 @@ interface About {
   readonly kind: string;
   readonly namespace: string;
   readonly name: string;
+  /** Without it, the Events of all objects that had this name are shown. */
+  readonly object?: KubeObject | null;
 }
 
-function Events({ kind, namespace, name }: About) {
+/** False for the Event of an earlier object with the same name. */
+function isAbout(event: KubeObject | undefined, { metadata }: KubeObject): boolean {
+  const uid = event?.involvedObject.uid;
+  // A kubelet refers to its node by name, and to a static pod by the UID of its file.
+  const staticUid = metadata.annotations?.["kubernetes.io/config.mirror"];
+  return !uid || [metadata.uid, metadata.name, staticUid].includes(uid);
+}
+
+function Events({ kind, name, namespace, object }: About) {
   const { resources } = useShell();
   const events = resources.find(({ group, plural }) => group === "" && plural === "events");
   const fieldSelector = `involvedObject.kind=${kind},involvedObject.name=${name}`;
-  const list = useLiveList(events, namespace, { fieldSelector });
+  const list = useLiveList(events, namespace, { fieldSelector, withObjects: true });
   const nowMillis = useNow();
-  if (list === null || list.view.size === 0) return null;
+  const own = list?.view.shown.filter((row) => !object || isAbout(row.object, object)) ?? [];
+  if (list === null || own.length === 0) return null;
   const column = (wanted: string) => list.columns.findIndex((one) => one.name === wanted);
   const [seen, type, reason, message] = ["Last Seen", "Type", "Reason", "Message"].map(column);
-  const newest = [...list.view.all()].sort((a, b) => Number(b.cells[seen]) - Number(a.cells[seen]));
+  const newest = own.sort((a, b) => Number(b.cells[seen]) - Number(a.cells[seen]));
   return (
     <section>
       <h2>Events</h2>

@@ -3,7 +3,8 @@ import { useEffect, useMemo } from "preact/hooks";
 import { useLiveList, useNow, useShell } from "../context.ts";
 import { findResource } from "../data/discovery.ts";
 import { formatAge, toneOf } from "../formats.ts";
-import type { LiveList } from "../data/live_list.ts";
+import { type LiveList, MAX_SIZED } from "../data/live_list.ts";
+import { More } from "../components/more.tsx";
 import { Part } from "../components/part.tsx";
 import { countOf, Problems, useProblems } from "../components/problems.tsx";
 import {
@@ -13,26 +14,43 @@ import {
   Workloads,
 } from "../components/recent_changes.tsx";
 import { Requests } from "../components/requests.tsx";
-import { linkTo } from "../route.ts";
+import { usePodCount } from "../pod_count.ts";
+import { linkTo, ownNamespaceOf } from "../route.ts";
 import { countSimulated, statesOf } from "../suspects.ts";
 import { filterMessage } from "../../../../api/workload_problems.ts";
 
 const MAX_WARNINGS = 10;
+const NOT_RUNNING = "status.phase!=Running,status.phase!=Succeeded";
 
 export function OverviewPage() {
+  const podCount = usePodCount(useShell().namespace);
+  return (
+    <section class="overview">
+      <h1>Overview</h1>
+      {podCount === null ? <p role="status">Checking…</p> : <Overview podCount={podCount} />}
+    </section>
+  );
+}
+
+function Overview({ podCount }: { readonly podCount: number }) {
   const { at, namespace, resources, user } = useShell();
   const [podResource, nodeResource, eventResource] = ["pods", "nodes", "events"]
     .map((name) => findResource(resources, name)!);
-  const pods = useLiveList(podResource, namespace, { isSized: true, withWorkloads: true })!;
+  const hasAllPods = podCount <= MAX_SIZED;
+  const pods = useLiveList(podResource, namespace, {
+    fieldSelector: hasAllPods ? "" : NOT_RUNNING,
+    isSized: hasAllPods,
+    withWorkloads: true,
+    withObjects: true,
+  })!;
   const nodes = useLiveList(nodeResource, "", { isSized: true })!;
   const warnings = useLiveList(eventResource, namespace, { fieldSelector: "type=Warning" });
   const deployed = useDeployed();
   const workloads = deployed.filter(isWorkload);
   const own = [{ resource: podResource, list: pods }, { resource: nodeResource, list: nodes }];
-  const check = useProblems([...own, ...workloads], nodes);
+  const check = useProblems([...own, ...workloads], nodes, hasAllPods);
   useEffect(() => {
-    // A service account often has permissions only in its own namespace.
-    const [, own] = /^system:serviceaccount:([^:]+):/.exec(user) ?? [];
+    const own = ownNamespaceOf(user);
     if (own && pods.needsNamespace) {
       location.replace(linkTo("overview", [], { at, namespace: own }));
     }
@@ -43,18 +61,17 @@ export function OverviewPage() {
     .every(({ isComplete, problem }) => isComplete || problem !== null);
   const lost = pods.problem ?? (hasNodes ? nodes.problem : null);
   const isClear = isLoaded && !lost && check.isDone && countOf(check) === 0;
-  const allocatable = nodes.isSized && nodes.isComplete
+  const allocatable = hasAllPods && nodes.isSized && nodes.isComplete
     ? nodes.view.shown.map(({ size }) => size)
     : [];
   return (
-    <section class="overview">
-      <h1>Overview</h1>
+    <>
       {lost && <p class="problem" role="status">{lost}</p>}
       <Simulated nodes={nodes} />
       <div class="counts">
         <Part name="The counts">
           <Counts title="Nodes" id="nodes" list={nodes} />
-          <Counts title="Pods" id="pods" list={pods} />
+          <Counts title="Pods" id="pods" list={pods} total={hasAllPods ? undefined : podCount} />
           <Workloads deployed={deployed} />
           <Requests {...{ allocatable, pods }} />
         </Part>
@@ -65,13 +82,19 @@ export function OverviewPage() {
       <Part name="The problems">
         <Problems check={check} />
       </Part>
+      {!hasAllPods && (
+        <p class="soft">
+          With more than {MAX_SIZED}{" "}
+          pods, running ones are checked only if their workload has too few ready pods.
+        </p>
+      )}
       <Part name="The changes">
         <RecentChanges deployed={deployed} />
       </Part>
       <Part name="The warnings">
         <Warnings list={warnings} />
       </Part>
-    </section>
+    </>
   );
 }
 
@@ -91,9 +114,11 @@ interface CountsProps {
   readonly title: string;
   readonly id: string;
   readonly list: LiveList;
+  /** The number of all pods, if the list omits those that run or have succeeded. */
+  readonly total?: number;
 }
 
-function Counts({ id, list, title }: CountsProps) {
+function Counts({ id, list, title, total }: CountsProps) {
   const states = useMemo(() => statesOf(list), [list.view.shown, list.version]);
   const { at, namespace } = useShell();
   if (list.columns.length === 0) return null;
@@ -101,9 +126,14 @@ function Counts({ id, list, title }: CountsProps) {
     <article>
       <h2>
         <a href={linkTo("list", [id], { at, namespace })}>{title}</a>{" "}
-        <b>{list.view.size}{list.isComplete ? "" : " …"}</b>
+        <b>{total ?? list.view.size}{list.isComplete ? "" : " …"}</b>
       </h2>
       <ul>
+        {total !== undefined && (
+          <li>
+            <b>{Math.max(0, total - list.view.size)}</b> running or completed
+          </li>
+        )}
         {states.map(([status, rows]) => (
           <li key={status}>
             <a href={linkTo("list", [id], { at, namespace, filter: status })}>
@@ -127,7 +157,7 @@ function Warnings({ list }: { readonly list: LiveList | null }) {
   const textOf = (cells: readonly unknown[]) => filterMessage(String(cells[message]));
   const groups = [...Map.groupBy(newest, (cells) => `${cells[reason]} ${textOf(cells)}`)];
   return (
-    <section>
+    <section class="warnings">
       <h2>Recent warnings</h2>
       <table>
         <tbody>
@@ -135,7 +165,7 @@ function Warnings({ list }: { readonly list: LiveList | null }) {
             <tr key={key}>
               <td class="age">{formatAge(Number(cells[seen]), nowMillis)}</td>
               <td>{cells[reason]}</td>
-              <td>
+              <td class="name">
                 {cells[object]} {others.length > 0 && <small>and {others.length} more</small>}
               </td>
               <td>{textOf(cells)}</td>
@@ -143,6 +173,7 @@ function Warnings({ list }: { readonly list: LiveList | null }) {
           ))}
         </tbody>
       </table>
+      <More count={groups.length - MAX_WARNINGS} noun="earlier warning" />
     </section>
   );
 }

@@ -3,6 +3,8 @@
  * form.
  */
 import { useState } from "preact/hooks";
+import { Button, Form } from "../components/button.tsx";
+import { describeProblem } from "../data/live_list.ts";
 import { IssuerButtons } from "../components/issuer_buttons.tsx";
 import type { Session } from "../data/session.ts";
 
@@ -18,21 +20,20 @@ export function SignInPage({ session, reason, onSignedIn }: SignInProps) {
   const problem = own ?? reason;
   const signIn = async () => {
     session.use(token.trim());
-    if (await session.userName().catch(() => null) !== null) return onSignedIn();
+    try {
+      if (await session.userName() !== null) return onSignedIn();
+      setProblem("The server does not accept this token.");
+    } catch (error) {
+      setProblem(describeProblem(error));
+    }
     session.use(null);
-    setProblem("The server does not accept this token.");
   };
   return (
     <main class="sign-in">
       <h1>Balsa</h1>
       {problem && <p class="problem" role="alert">{problem}</p>}
       <IssuerButtons session={session} />
-      <form
-        onSubmit={(event) => {
-          event.preventDefault();
-          void signIn();
-        }}
-      >
+      <Form onSubmit={signIn}>
         <label>
           Token
           <input
@@ -44,8 +45,8 @@ export function SignInPage({ session, reason, onSignedIn }: SignInProps) {
             onInput={(event) => setToken(event.currentTarget.value)}
           />
         </label>
-        <button type="submit" class="main">Sign in</button>
-      </form>
+        <Button>Sign in</Button>
+      </Form>
       <p>
         <code>kubectl create token NAME</code> prints the token of a service account.{" "}
         <code>balsa up</code>{" "}

@@ -1,0 +1,65 @@
+/** Keeps an answer of the scheduler's worker up to date. */
+import { useEffect, useMemo, useRef, useState } from "preact/hooks";
+import type { Questions } from "../scheduling/questions.ts";
+import { useNow, useShell } from "./context.ts";
+import { describeProblem, type LiveList } from "./data/live_list.ts";
+import { askScheduler } from "./data/scheduler_client.ts";
+
+const LOST_CONNECTION = /failed to fetch|networkerror|load failed/i;
+const PAUSE_MILLIS = 1_000;
+
+interface Result<Answer> {
+  readonly answer?: Answer;
+  readonly problem?: string;
+  /** The time of the state that was read. */
+  readonly millis?: number;
+}
+
+/**
+ * An answer to other parameters is never returned. The caller reports a lost connection.
+ * @param version changes with the objects on which the answer depends; null = not known yet
+ */
+export function useSchedulerAnswer<Name extends keyof Questions>(
+  name: Name,
+  parameters: Questions[Name]["parameters"],
+  version: string | null,
+): Result<Questions[Name]["answer"]> & { readonly isOutdated: boolean } {
+  type Own = Result<Questions[Name]["answer"]>;
+  const { session } = useShell();
+  const nowMillis = useNow();
+  const key = JSON.stringify(parameters);
+  const [last, setLast] = useState({ key: "", version, result: {} as Own });
+  const reading = useRef(Promise.resolve());
+  useEffect(() => {
+    if (version === null) return;
+    let isCurrent = true;
+    const read = async () => {
+      if (!isCurrent) return;
+      try {
+        const answer = await askScheduler(session, name, parameters);
+        setLast({ key, version, result: { answer, millis: nowMillis } });
+      } catch (error) {
+        const problem = describeProblem(error);
+        if (!LOST_CONNECTION.test(problem)) setLast({ key, version, result: { problem } });
+      }
+      await new Promise((resolve) => setTimeout(resolve, PAUSE_MILLIS));
+    };
+    // Each request needs all pods, so changes during a request trigger only one more.
+    reading.current = reading.current.then(read);
+    return () => void (isCurrent = false);
+  }, [key, version]);
+  if (last.key !== key) return { isOutdated: true };
+  return { ...last.result, isOutdated: last.version !== version };
+}
+
+/** Changes with the properties of nodes that scheduling depends on, but not with heartbeats. */
+export function useNodesVersion(nodes: LiveList | null): string {
+  return useMemo(() => {
+    if (nodes === null) return "";
+    const status = nodes.columns.findIndex(({ name }) => name === "Status");
+    const states = nodes.view.shown.map((
+      { cells, labels, name, size, traits },
+    ) => [name, cells[status], labels, size, traits?.taints]);
+    return JSON.stringify(states);
+  }, [nodes, nodes?.version]);
+}

@@ -1,0 +1,142 @@
+/** Tests in Chromium that the overview and `balsa status` list the same problems of workloads. */
+import assert from "node:assert/strict";
+import { shows } from "../../system/browser.ts";
+import { balsa } from "../../system/cluster.ts";
+import { trafficOf } from "../../system/web_ui_helpers.ts";
+import { TIMEOUT, until } from "../../until.ts";
+import {
+  create,
+  cronJobOf,
+  hides,
+  objectOf,
+  type Operator,
+  operatorTest,
+  podOf,
+  workloadOf,
+} from "./operator.ts";
+
+const GATED = /gated: no pod ready, 1 pod not ready[^]*ReadinessGatesNotReady/;
+const ACCOUNT = /account: no pod ready, can't create pods[^]*serviceaccount "missing" not found/;
+
+/** @returns the output of `balsa status` */
+async function bothShow({ cluster, page }: Operator, ...texts: readonly RegExp[]): Promise<string> {
+  for (const text of texts) await shows(page, text);
+  const { stdout } = await balsa("status", "--once", "--data-dir", cluster.dataDir);
+  for (const text of texts) assert.match(stdout, text);
+  return stdout;
+}
+
+async function workloadsThatAreDown(operator: Operator): Promise<void> {
+  const { kubectl, page } = operator;
+  await create(kubectl, workloadOf("Deployment", "healthy", 2));
+  await kubectl.ok(`rollout status deployment healthy ${TIMEOUT}`);
+  await shows(page, /1 deployment[^]*No node or pod needs attention/);
+  await create(
+    kubectl,
+    workloadOf("StatefulSet", "account", 1, { serviceAccountName: "missing" }),
+    workloadOf("Deployment", "gated", 1, {
+      readinessGates: [{ conditionType: "example.com/open" }],
+    }),
+    podOf("astray", { nodeName: "ghost" }),
+  );
+  // A controller deletes this pod after a minute, which `balsa status` can take on a busy machine.
+  await shows(page, /astray: pending\s+node ghost does not exist/);
+  assert.doesNotMatch(await bothShow(operator, ACCOUNT, GATED), /healthy/);
+  await kubectl.ok("delete pod astray --force --ignore-not-found");
+}
+
+async function largeCluster({ page }: Operator): Promise<void> {
+  const { identifier } = await page.evaluateOnNewDocument(() => {
+    const original = fetch;
+    globalThis.fetch = (url, options) =>
+      String(url).includes("/pods?limit=1&")
+        ? Promise.resolve(Response.json({ items: [], metadata: { remainingItemCount: 1e6 } }))
+        : original(url, options);
+  });
+  const { requests } = await trafficOf(page);
+  await page.reload();
+  await page.removeScriptToEvaluateOnNewDocument(identifier);
+  for (const text of ["Pods 1000000", ACCOUNT, GATED]) await shows(page, text);
+  const sinceReload = requests.slice(requests.findLastIndex((url) => url.includes("app.js")));
+  const lists = sinceReload.filter((url) => /\/(pods|events)\?/.test(url));
+  assert.ok(lists.length > 0);
+  assert.deepEqual(lists.filter((url) => !url.includes("fieldSelector=")), []);
+}
+
+async function eachCauseIsListed(operator: Operator): Promise<void> {
+  const { kubectl } = operator;
+  await kubectl.ok("delete statefulset/account deployment/gated");
+  const storage = { accessModes: ["ReadWriteOnce"], storageClassName: "manual" };
+  const volumes = ["one", "two"].map((name) => ({
+    apiVersion: "v1",
+    kind: "PersistentVolume",
+    metadata: { name },
+    spec: { ...storage, capacity: { storage: "1Gi" }, nfs: { server: "files", path: "/" } },
+  }));
+  const containers = [{ name: "c", image: "a", resources: { requests: { cpu: "999" } } }];
+  const set = workloadOf("StatefulSet", "db", 3, { containers });
+  set.spec.volumeClaimTemplates = [
+    { metadata: { name: "d" }, spec: { ...storage, resources: { requests: { storage: "1Gi" } } } },
+  ];
+  const both = podOf("both", {
+    nodeSelector: { disk: "none" },
+    volumes: [{ name: "d", persistentVolumeClaim: { claimName: "absent" } }],
+  });
+  await create(kubectl, ...volumes, set, both);
+  await bothShow(
+    operator,
+    /db: no pod ready, 3 pods pending(?=[^!]*unbound immediate)(?=[^!]*too little free cpu)/,
+    /persistentvolumeclaim "absent" not found; no node has disk=none/,
+  );
+  await kubectl.ok("delete statefulset/db pod/both");
+}
+
+async function onlyLatestRunCounts(operator: Operator): Promise<void> {
+  const { kubectl, page } = operator;
+  const cronJob = cronJobOf("nightly");
+  cronJob.spec.successfulJobsHistoryLimit = 0;
+  // A simulated pod could succeed before its deadline.
+  cronJob.spec.jobTemplate.spec.template.spec.nodeSelector = { disk: "none" };
+  await create(kubectl, cronJob);
+  const run = async (name: string, spec: object) => {
+    const command = `create job ${name} --from cronjob/nightly --dry-run=client -o json`;
+    const job = JSON.parse(await kubectl.ok(command));
+    Object.assign(job.spec, spec);
+    await create(kubectl, job);
+  };
+  await run("failing", { activeDeadlineSeconds: 1 });
+  await bothShow(operator, /failing: failed/);
+  const { lastTransitionTime } = (await objectOf(kubectl, "job/failing")).status.conditions.at(-1);
+  await until(() => Date.now() > Date.parse(lastTransitionTime) + 1_000, 100);
+  await run("succeeding", { completions: 0 });
+  await hides(page, /failing: failed/);
+  assert.doesNotMatch(await bothShow(operator), /failing/);
+  await kubectl.ok("get job failing");
+}
+
+async function podOnFailedNode(operator: Operator): Promise<void> {
+  const { kubectl } = operator;
+  const setStatus = (name: string, status: object) =>
+    kubectl.ok(`patch ${name} --subresource status -p ${JSON.stringify({ status })}`);
+  const ready = (status: string) => ({
+    conditions: [{ type: "Ready", status, lastHeartbeatTime: new Date().toISOString() }],
+  });
+  // The test is the kubelet of this node.
+  await create(kubectl, "{apiVersion: v1, kind: Node, metadata: {name: weak}}");
+  await setStatus("node/weak", ready("True"));
+  await create(kubectl, workloadOf("StatefulSet", "single", 1, { nodeName: "weak" }));
+  await kubectl.until("get pods", (text) => text.includes("single-0"));
+  const conditions = [{ type: "Ready", status: "True" }];
+  await setStatus("pod/single-0", { phase: "Running", conditions });
+  await kubectl.ok(`rollout status statefulset single ${TIMEOUT}`);
+  await setStatus("node/weak", ready("False"));
+  await bothShow(operator, /single: no pod ready, 1 pod not ready[^!]*node weak is not ready/);
+}
+
+operatorTest("the overview and balsa status list each workload that lacks ready pods", {
+  "workloads that are down without a failed pod": workloadsThatAreDown,
+  "a large cluster has the same problems, without a list of all pods": largeCluster,
+  "each distinct cause": eachCauseIsListed,
+  "a CronJob's failure ends with a later success": onlyLatestRunCounts,
+  "a StatefulSet whose pod is on a failed node": podOnFailedNode,
+});
