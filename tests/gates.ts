@@ -42,13 +42,17 @@ export const IN_RELEASE: readonly string[] = [
     "actions",
     "answers",
     "connections",
+    "double_click",
     "drain",
     "editor",
     "editor_undo",
     "explain",
     "fork",
     "history",
+    "intent",
     "pages",
+    "present",
+    "problems",
     "truth",
     "usage",
   ]
@@ -60,7 +64,7 @@ export const IN_RELEASE: readonly string[] = [
   ...["evaluate", "experiment", "model", "python_process"]
     .map((name) => `clients/experiments/${name}_test`),
   "clients/fork/fork_large_test",
-  ...["benchmark", "benchmark_verdicts", "benchmark_warm_up", "engines", "virtual_time"]
+  ...["benchmark", "benchmark_verdicts", "benchmark_warm_up", "engines", "settings", "virtual_time"]
     .map((name) => `clients/scheduling/${name}_test`),
   // Histories beside Kubernetes' kubelet. CI compares its requests.
   "node/runtime/histories_test",
@@ -69,6 +73,8 @@ export const IN_RELEASE: readonly string[] = [
   "node/capacity/server_memory_test",
   "soak/memory_test",
   // Guests, installed upgrades and long drills.
+  "machine/boots/",
+  "machine/replaced_members/",
   "soak/extremes_alone_test",
   "soak/machine/debian_restarts_test",
   "soak/machine/ipvs_services_test",
