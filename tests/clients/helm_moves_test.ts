@@ -58,7 +58,7 @@ async function publish(layout: Layout, directory: string, client: Client): Promi
     const records = await listRecords(client);
     for (const [name, objects] of layout) {
       const record = records.get(name);
-      assert.equal(record?.checksum, checksumOf(formatObjects(objects)), record?.problem);
+      assert.equal(record?.checksum, checksumOf(formatObjects(objects)), `${record?.problem}`);
     }
     const charts = (await client.list(helmCharts)).items;
     assert(

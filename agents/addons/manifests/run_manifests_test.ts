@@ -693,7 +693,7 @@ apiTest("a permission is revoked while another object of its file waits", async 
   const mistakes = [waiting(binding), { ...binding, kind: "RoleBindng" }, web({ replicas: -1 })];
   for (const mistake of mistakes) {
     await server.write([mistake], 60);
-    assert.deepEqual(await server.existing([binding]), ["guest"], mistake.kind);
+    assert.deepEqual(await server.existing([binding]), ["guest"], `${mistake.kind}`);
   }
   await server.write([waiting(settings("a"))], 18);
   assert.deepEqual(await server.existing([binding]), []);
