@@ -224,6 +224,8 @@ export class Informer<T extends KubeObject = KubeObject> {
   }
 
   #fail(error: ApiError): void {
+    // The slow polls of an absent resource were no failures, so this is the first one.
+    if (this.#isAbsent) this.#failures = 0;
     this.#isAbsent = false;
     if (!isExpired(error)) this.#failure = error;
     this.#report(error);

@@ -266,6 +266,23 @@ Deno.test("informer: a resource that the server lacks has no objects, until it i
   informer.stop();
 });
 
+Deno.test("informer: a short outage fails an absent resource only briefly", async () => {
+  const { api, clock, informer } = world();
+  let error = failure(404, "NotFound", "no such resource");
+  api.beforeCall = () => {
+    throw error;
+  };
+  informer.start();
+  await clock.advance(300_000);
+  const notFound = error;
+  error = failure(503, "ServiceUnavailable", "restarting");
+  while (informer.failure === null) await clock.advance(100);
+  error = notFound;
+  await clock.advance(2_000);
+  assert.equal(informer.failure, null);
+  informer.stop();
+});
+
 Deno.test("informer: a custom resource that is served a moment late is not taken as empty", async () => {
   const resource = { ...pods, group: "example.com", kind: "Thing" };
   const { api, informer, failures, clock } = world({ resource });
