@@ -78,13 +78,13 @@ export class GpuTable {
     if (count === 0 && this.width === 0) return;
     if (count > this.width) this.#widen(count);
     const before = this.count[row];
-    for (let place = 0; place < this.width; place++) {
+    for (let place = Math.min(count, before); place < Math.max(count, before); place++) {
       const offered = Number(place < count) - Number(place < before);
       this.free[row * this.width + place] += GPU_MILLI * offered;
     }
-    this.#sum(row);
     this.totalCount += count - before;
     this.count[row] = count;
+    this.#sum(row);
     this.model[row] = offer === undefined ? NO_MODEL : this.#modelId(offer.model);
   }
 
@@ -195,11 +195,12 @@ export class GpuTable {
     return best < 0 ? null : SINGLE_PLACES[best] ??= [best];
   }
 
+  /** Nothing is free beyond a row's own GPUs, and one node with time slices widens all rows. */
   #sum(row: number): void {
-    const { free, width } = this;
+    const { count, free, width } = this;
     let sum = 0;
     let whole = 0;
-    for (let at = row * width; at < (row + 1) * width; at++) {
+    for (let at = row * width, end = at + count[row]; at < end; at++) {
       sum += Math.max(0, free[at]);
       whole += Number(free[at] === GPU_MILLI);
     }

@@ -13,3 +13,21 @@ Deno.test("the number of GPUs that a bound pod requests does not decide the tabl
   table.change(pod, demand, 0, -1);
   assert.deepEqual([table.wholeOf(0), table.usedMilli], [8, 0]);
 });
+
+Deno.test("a change of a row reads only its own GPUs, also beside a node with time slices", () => {
+  const table = new GpuTable(4);
+  table.setNode(0, { count: 800, model: "" });
+  let reads = 0;
+  table.free = new Proxy(table.free, {
+    get(cells, key) {
+      reads++;
+      return Reflect.get(cells, key);
+    },
+    set: (cells, key, value) => Reflect.set(cells, key, value),
+  });
+  table.setNode(1, { count: 8, model: "" });
+  table.change({}, { count: 1, milli: GPU_MILLI, models: [] }, 1, 1);
+  table.setNode(1, { count: 4, model: "" });
+  assert.deepEqual([table.wholeOf(1), table.freeMilli[1]], [3, 3 * GPU_MILLI]);
+  assert(reads < 200, `${reads} reads`);
+});
