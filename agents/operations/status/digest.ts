@@ -116,6 +116,13 @@ export class Digest {
 }
 
 function refusalOf(error: Error): StartupError {
+  if (error instanceof ApiError && error.code === 400) {
+    const advice = "restart it with this release, or use the program of its own";
+    return new StartupError(
+      `the server is of an earlier release (${error.message}): ${advice}`,
+      "",
+    );
+  }
   const advice = namesClocks(error) ? "" : "start the server on this machine";
   return new StartupError(error.message, advice);
 }
