@@ -1,6 +1,6 @@
 /**
  * Validation of ObjectMeta, shared by all kinds.
- * Source: apimachinery api/validation/objectmeta.go (v1.36).
+ * Source: apimachinery api/validation/objectmeta.go (v1.37).
  */
 import { checkCanonicalAddress } from "./ip.ts";
 import type { KubeObject, LabelSelector, ObjectMeta } from "./meta.ts";
@@ -127,24 +127,27 @@ function validateSharedMeta(
 }
 
 /** `v1`, `apps/v1` */
-function isVersioned(apiVersion = ""): boolean {
+function isVersioned(apiVersion: string): boolean {
   return /^([^/]*\/)?[^/]+$/.test(apiVersion);
 }
 
-/** Upstream names the list, not the item. */
+const OWNER_FIELDS = ["apiVersion", "kind", "name", "uid"] as const;
+
 function validateOwners(problems: Problems, metadata: ObjectMeta): void {
   const path = "metadata.ownerReferences";
   let controller = "";
-  for (const owner of metadata.ownerReferences ?? []) {
-    const { apiVersion, kind, name, uid } = owner;
-    if (!isVersioned(apiVersion)) {
-      problems.invalid(`${path}.apiVersion`, apiVersion, "version must not be empty");
+  for (const [index, owner] of metadata.ownerReferences?.entries() ?? []) {
+    const { apiVersion, kind, name } = owner;
+    for (const field of OWNER_FIELDS) {
+      if (!owner[field]) problems.required(`${path}[${index}].${field}`, "must not be empty");
     }
-    if (!kind) problems.invalid(`${path}.kind`, "", "must not be empty");
-    if (!name) problems.invalid(`${path}.name`, "", "must not be empty");
-    if (!uid) problems.invalid(`${path}.uid`, "", "must not be empty");
+    if (apiVersion && !isVersioned(apiVersion)) {
+      const detail = "must be <group>/<version> or <version>";
+      problems.invalid(`${path}[${index}].apiVersion`, apiVersion, detail);
+    }
     if (apiVersion === "v1" && kind === "Event") {
-      problems.invalid(path, owner, `/v1, Kind=Event is disallowed from being an owner`);
+      const detail = "/v1, Kind=Event is disallowed from being an owner";
+      problems.invalid(`${path}[${index}]`, owner, detail);
     }
     if (!owner.controller) continue;
     if (controller !== "") {

@@ -120,6 +120,8 @@ export interface Rules {
   /** Extra field selectors in addition to metadata.name and metadata.namespace. */
   readonly selectableFields?: Readonly<Record<string, (object: KubeObject) => string>>;
   readonly columns?: readonly TableColumn[];
+  /** The object of a list whose name has the mark `(default)` in a table. */
+  readonly defaultOf?: (objects: readonly KubeObject[]) => KubeObject | undefined;
   /**
    * The grace period of a deletion in seconds, given the requested one; absent = immediate removal.
    */

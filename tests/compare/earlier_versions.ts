@@ -1,8 +1,54 @@
 /**
- * PURE. Kinds that 1.34 to 1.36 serve only in an earlier version with the same fields. Requests to
- * the real Kubernetes and its responses are rewritten, so that cases name the stable version on
- * both sides.
+ * PURE. Settings that bring Kubernetes 1.34, the packaged release, close to 1.37. It serves some
+ * kinds only in an earlier version with the same fields. Requests to it and its responses are
+ * rewritten, so that cases name the stable version on both sides.
  */
+
+/** Feature gates and API versions to enable. */
+export interface Features {
+  readonly gates: readonly string[];
+  readonly versions: readonly string[];
+}
+
+/** These features are on by default in 1.37. */
+export const OF_1_34: Features = {
+  gates: [
+    "AllowUnsafeMalformedObjectDeletion",
+    "ClearingNominatedNodeNameAfterBinding",
+    "ClusterTrustBundle",
+    "ClusterTrustBundleProjection",
+    "ContainerRestartRules",
+    "DRAConsumableCapacity",
+    "DRADeviceBindingConditions",
+    "DRADeviceTaints",
+    "DRAExtendedResource",
+    "DRAPartitionableDevices",
+    "DeploymentReplicaSetTerminatingReplicas",
+    "EnvFiles",
+    "HPAConfigurableTolerance",
+    "HPAScaleToZero",
+    "HostnameOverride",
+    "ImageVolume",
+    "MaxUnavailableStatefulSet",
+    "MutableCSINodeAllocatableCount",
+    "MutatingAdmissionPolicy",
+    "NominatedNodeNameForExpectation",
+    "PodCertificateRequest",
+    "PodTopologyLabelsAdmission",
+    "RelaxedServiceNameValidation",
+    "ResourceHealthStatus",
+    "SELinuxMount",
+    "StorageCapacityScoring",
+    "StrictIPCIDRValidation",
+  ],
+  versions: [
+    "admissionregistration.k8s.io/v1beta1",
+    "certificates.k8s.io/v1beta1",
+    "certificates.k8s.io/v1alpha1",
+    "resource.k8s.io/v1beta2",
+    "resource.k8s.io/v1alpha3",
+  ],
+};
 
 /** Group, plural and the version of 1.34. */
 const EARLIER = [

@@ -13,6 +13,7 @@ import type { Case } from "./play.ts";
 import type { Session } from "./session.ts";
 
 const LEAST = new URL("least_objects.yaml", import.meta.url);
+const NEWEST = new URL("newest_objects.yaml", import.meta.url);
 const RICH = new URL("../support/objects.yaml", import.meta.url);
 const MAX_CHANGES = 6;
 const REQUESTS_AT_ONCE = 32;
@@ -49,6 +50,12 @@ export async function leastObjects(): Promise<LeastObject[]> {
   return await objectsOf(LEAST, NAMES.least);
 }
 
+/** The smallest objects of all kinds that both servers have. */
+export async function sharedObjects({ kubernetes }: Peers): Promise<LeastObject[]> {
+  const newest = kubernetes.isEarlier ? [] : await objectsOf(NEWEST, NAMES.least);
+  return [...await leastObjects(), ...newest];
+}
+
 /** The objects of `tests/support/objects.yaml`. */
 export async function richObjects(): Promise<LeastObject[]> {
   return await objectsOf(RICH, NAMES.rich);
@@ -81,10 +88,11 @@ export interface FieldOptions {
 export async function fieldCases(peers: Peers, options: FieldOptions): Promise<Case[]> {
   const documents = new Map<string, Json>();
   const cases: Case[] = [];
-  for (const least of await leastObjects()) {
+  for (const least of await sharedObjects(peers)) {
     const { group, version, plural, namespaced } = least.row;
     const root = group === "" ? `/api/${version}` : `/apis/${group}/${version}`;
-    const peer = hasEarlierVersion(`${root}/${plural}`) ? peers.balsa : peers.kubernetes;
+    const isRewritten = peers.kubernetes.isEarlier && hasEarlierVersion(`${root}/${plural}`);
+    const peer = isRewritten ? peers.balsa : peers.kubernetes;
     const document = documents.get(peer.name + root) ??
       (await peer.send("GET", `/openapi/v3${root}`)).json;
     documents.set(peer.name + root, document);

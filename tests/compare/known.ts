@@ -1,5 +1,6 @@
 /** Differences that are not faults. Each row needs a reason; faults don't belong here. */
 import type { Difference } from "./essence.ts";
+import { SINCE_1_34 } from "./known_1_34.ts";
 import { OF_OUTGOING } from "./outgoing/known.ts";
 import type { Json } from "./peer.ts";
 
@@ -40,200 +41,6 @@ const sameWithout = (pattern: RegExp, ignored = /$^/) => (theirs: Json, ours: Js
   );
   return lists[0] === lists[1];
 };
-
-/** With 1.34 only: Balsa does as 1.36. */
-const OF_1_36: readonly Known[] = [
-  {
-    reason: "1.36 responds with BadRequest to an impersonation without a user",
-    step: /^requests access: (briefly GET pods|POST \S+selfsubjectreviews)/,
-    holds: (theirs, ours) =>
-      /without impersonating a user/.test(String(theirs)) ||
-      theirs === undefined && ours === "BadRequest",
-  },
-  {
-    reason: "1.36 no longer shows how many secrets a service account has",
-    step: /^lives serviceaccounts: table/,
-  },
-  {
-    reason: "1.36 names the tolerations of a runtime class once",
-    step: /runtimeclasses: /,
-    path: /^causes/,
-    holds: sameBut(/tolerations\.tolerations/g, "tolerations"),
-  },
-  {
-    reason: "1.36 asks for restartPolicy where an init container has restart rules",
-    step: /restartPolicyRules/,
-    path: /^causes/,
-    holds: sameWithout(/initContainers\[0\]\.restartPolicy FieldValueRequired/),
-  },
-  {
-    reason: "1.36 asks for maxReplicas, and compares it too",
-    step: /horizontalpodautoscalers: /,
-    path: /^causes/,
-    holds: sameWithout(/^spec\.maxReplicas FieldValueRequired/),
-  },
-  {
-    reason: "1.36 looks for no counter sets in the same slice, allows none beside devices, and " +
-      "names the map of a bad key (validateMap in pkg/apis/resource/validation/validation.go)",
-    step: /resourceslices: /,
-    path: /^causes/,
-    holds: sameWithout(/(counterSet|^spec) FieldValueInvalid/, /\[K_\/!\]/),
-  },
-  {
-    reason: "1.36 warns of external addresses, PreferClose and tokens of CSI drivers",
-    path: /^(warnings|complained)/,
-    holds: sameWithout(/externalIPs is deprecated|PreferClose|serviceAccountTokenInSecrets/),
-  },
-  {
-    reason: "1.36 calls the fields of a storage class immutable, not forbidden",
-    step: /(updates|replacements) .*storageclasses: /,
-    path: /^causes/,
-    holds: sameCausesBut(/FieldValue(Forbidden|Invalid)/, ""),
-  },
-  {
-    reason: "in 1.36 a suspended job has no start time, and its template can change",
-    step: /^controllers jobs done/,
-    path: /^(code|reason|causes)$|startTime/,
-  },
-  {
-    reason: "1.36 has other reasons for an attribute without a value and an empty handler",
-    step: /(resourceslices|runtimeclasses): /,
-    path: /^causes/,
-    holds: sameCausesBut(/FieldValue(Required|Invalid)/, ""),
-  },
-  {
-    reason: "since 1.35 the baseline allows any procMount with hostUsers: false " +
-      "(staging/src/k8s.io/pod-security-admission/policy/check_procMount_baseline.go)",
-    step: /^requests pod security: .*"procMount":"Unmasked".*"hostUsers":false/,
-  },
-  {
-    reason: "1.36 names the item that is there twice, not its name (validateSet in " +
-      "pkg/apis/resource/validation/validation.go)",
-    step: /resource(claims|claimtemplates|slices): /,
-    path: /^causes/,
-    holds: sameCausesBut(/\.name FieldValueDuplicate/, " FieldValueDuplicate"),
-  },
-  {
-    reason: "1.36 validates a volume attachment again when it is updated " +
-      "(ValidateVolumeAttachmentUpdate in pkg/apis/storage/validation/validation.go)",
-    step: /(updates|replacements) .*volumeattachments/,
-    path: /^causes/,
-    holds: sameWithout(/^spec\./),
-  },
-  {
-    reason: "device taints have the effect None since 1.35",
-    step: /(devicetaintrules|resourceslices): .*effect = "None"/,
-  },
-  {
-    reason: "1.36 has a default for preventPodSchedulingIfMissing of CSI drivers",
-    path: /spec\.preventPodSchedulingIfMissing$/,
-    holds: (theirs, ours) => theirs === undefined && ours === false,
-  },
-  {
-    reason: "the scheduler of 1.36 has other messages about claims and preemption",
-    path: /conditions\[PodScheduled\]\.message/,
-  },
-  {
-    reason: "1.36 only asks for the name of a driver that is empty",
-    path: /^causes/,
-    holds: sameWithout(/(driver|attacher|drivers\[\d+\]\.name) FieldValueInvalid/),
-  },
-  {
-    reason: "1.36 does not validate a request for devices that has both forms, nor the spec of " +
-      "a claim that is updated (pkg/apis/resource/validation/validation.go)",
-    step: /resourceclaim(template)?s: .*firstAvailable|(updates|replacements) \S+resourceclaims: /,
-    path: /^causes/,
-    holds: sameWithout(/^spec(\.spec)?\.devices\./),
-  },
-  {
-    reason: "1.36 calls an empty attribute of a constraint invalid",
-    step: /resourceclaim(template)?s: /,
-    path: /^causes/,
-    holds: sameCausesBut(/Attribute FieldValue\w+/, ""),
-  },
-  {
-    reason: "1.36 does not validate generateName of some kinds",
-    step: /(replicationcontrollers|deviceclasses|networkpolicies): .*generateName = "A_b!"/,
-  },
-  {
-    reason: "in 1.36 parts of a suspended job's template can change",
-    step: /(updates|replacements) batch\/v1\/jobs: .*spec(\.template| = )/,
-  },
-  {
-    reason: "1.36 checks the range of an integer in a custom resource also without a format",
-    step: /^(nulls|requests custom resources)/,
-    path: /^causes/,
-    holds: sameWithout(/^(<nil>|status) FieldValueInvalid/),
-  },
-  {
-    reason: "1.36 treats some empty lists and maps in another way",
-    step: /storageclasses: .*parameters = \{\}|resourceslices: .*(sharedCounters|consumesCounters)/,
-  },
-  {
-    reason: "1.36 warns of unknown formats in a schema",
-    path: /^warnings/,
-    holds: sameWithout(/unrecognized format/),
-  },
-  {
-    reason: "1.36 gives a DeviceTaintRule a status",
-    step: /devicetaintrules/,
-    path: /\.status$/,
-    holds: (theirs) => theirs === undefined,
-  },
-  {
-    reason: "1.36 gives a DeviceTaintRule a status",
-    step: /^lives \S+devicetaintrules: (get|replace) status/,
-  },
-];
-
-/** With 1.34 and 1.36: the source of 1.37 decides. */
-const OF_1_37: readonly Known[] = [
-  {
-    reason: "1.37 counts the generations of autoscalers",
-    step: /horizontalpodautoscalers|autoscal/,
-    path: /metadata\.generation$|observedGeneration( \d+)?$/,
-    holds: (theirs) => theirs === undefined,
-  },
-  {
-    reason: "1.37 counts the generations of autoscalers",
-    step: /horizontalpodautoscalers: .*metadata\.generation = /,
-  },
-  {
-    reason: "1.37 names each immutable field of a StatefulSet",
-    step: /statefulsets/,
-    path: /^causes/,
-    holds: sameWithout(
-      /^spec FieldValueForbidden|^spec\.(selector|serviceName|podManagementPolicy|volumeClaimTemplates) FieldValueInvalid/,
-    ),
-  },
-  {
-    reason: "1.37 gives a CSINode a status",
-    step: /csinodes/,
-    path: /\.status$/,
-    holds: (theirs) => theirs === undefined,
-  },
-  {
-    reason: "1.37 has renamed nodeAllocatableResourceMappings of devices",
-    step: /resourceslices: .*\.nodeAllocatableResourceMappings/,
-  },
-  {
-    reason: "1.37 sets the condition Unused of bound claims only, and ScaledToZero of autoscalers",
-    path: /conditions\[(Unused|ScaledToZero)\]/,
-  },
-  {
-    reason: "1.37 replaces the unavailable pods of a parallel StatefulSet, where 1.36 is stuck",
-    step: /^manifests bad_rollout: 3_mended/,
-    path: /^(\w+\/db\b|Event \S+ \w+\/db\b)/,
-  },
-  {
-    reason: "1.37 has more columns for CustomResourceDefinitions",
-    step: /customresourcedefinitions: table$/,
-  },
-  {
-    reason: "1.37 is another version",
-    step: /GET \/version$/,
-  },
-];
 
 /** Balsa does this on purpose, or the result is the same for a client. */
 const CHOSEN: readonly Known[] = [
@@ -422,17 +229,20 @@ const CIRCUMSTANCES: readonly Known[] = [
   },
 ];
 
-export const KNOWN: readonly Known[] = [
-  ...OF_1_37,
-  ...CHOSEN,
-  ...CIRCUMSTANCES,
-  ...OF_1_36,
-  ...OF_OUTGOING,
-];
+const KNOWN: readonly Known[] = [...CHOSEN, ...CIRCUMSTANCES, ...OF_OUTGOING];
+const KNOWN_WITH_1_34: readonly Known[] = [...KNOWN, ...SINCE_1_34];
 
-/** @returns the reason, or undefined for a fault. @param step suite, case and label */
-export function reasonFor(step: string, { path, theirs, ours }: Difference): string | undefined {
-  return KNOWN.find((known) =>
+/**
+ * @param step suite, case and label
+ * @param isEarlier true if the peer is Kubernetes 1.34
+ * @returns the reason, or undefined for a fault
+ */
+export function reasonFor(
+  step: string,
+  { path, theirs, ours }: Difference,
+  isEarlier = false,
+): string | undefined {
+  return (isEarlier ? KNOWN_WITH_1_34 : KNOWN).find((known) =>
     (known.path?.test(path) ?? true) && (known.step?.test(step) ?? true) &&
     (known.holds?.(theirs, ours) ?? true)
   )?.reason;

@@ -1,6 +1,6 @@
 /** The life of one object of every kind, by every verb, with the mistakes that clients make. */
-import { affectsOthers, idle, type LeastObject, leastObjects } from "./field_cases.ts";
-import type { Json } from "./peer.ts";
+import { affectsOthers, idle, type LeastObject, sharedObjects } from "./field_cases.ts";
+import type { Json, Peers } from "./peer.ts";
 import type { Case } from "./play.ts";
 import type { Session } from "./session.ts";
 import { writeSubresource } from "./subresource_writes.ts";
@@ -19,8 +19,8 @@ const SHARED = new Set([
   ...["servicecidrs", "ipaddresses", "customresourcedefinitions"],
 ]);
 
-export async function lifeCases(): Promise<Case[]> {
-  return (await leastObjects()).map((least) => ({
+export async function lifeCases(peers: Peers): Promise<Case[]> {
+  return (await sharedObjects(peers)).map((least) => ({
     name: least.place,
     leavesNothing: true,
     runsAlone: affectsOthers(least),

@@ -26,6 +26,8 @@ export interface Peer {
   readonly name: PeerName;
   readonly kubeconfig: string;
   readonly server: string;
+  /** True for Kubernetes 1.34. */
+  readonly isEarlier: boolean;
   /** @param body a string is sent as it is, another value as JSON */
   readonly send: (
     method: string,
@@ -42,7 +44,11 @@ export interface Peer {
 }
 
 /** @param kubeconfig names a client certificate, as the one of `balsa up` does */
-export async function connect(name: PeerName, kubeconfig: string): Promise<Peer> {
+export async function connect(
+  name: PeerName,
+  kubeconfig: string,
+  isEarlier = false,
+): Promise<Peer> {
   const config = parse(await Deno.readTextFile(kubeconfig));
   const { server, "certificate-authority-data": ca } = config.clusters[0].cluster;
   const user = config.users[0].user;
@@ -52,7 +58,7 @@ export async function connect(name: PeerName, kubeconfig: string): Promise<Peer>
     key: atob(user["client-key-data"]),
   });
   const anonymous = Deno.createHttpClient({ caCerts: [atob(ca)] });
-  const rewritingOf = (path: string) => rewritingFor(name === "kubernetes" ? path : "");
+  const rewritingOf = (path: string) => rewritingFor(isEarlier ? path : "");
   const request = (
     method: string,
     path: string,
@@ -78,6 +84,7 @@ export async function connect(name: PeerName, kubeconfig: string): Promise<Peer>
     name,
     kubeconfig,
     server,
+    isEarlier,
     send: async (method, path, body, headers = {}) => {
       const response = await request(method, path, body, headers).catch((error) => {
         // The server closes the connection when a request makes it panic.

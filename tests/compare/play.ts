@@ -72,6 +72,7 @@ export async function play(
   options: PlayOptions,
 ): Promise<void> {
   const { suite, selection, parallel, endMillis, repeats = 0 } = options;
+  const judged = { ...options, isEarlier: peers.kubernetes.isEarlier };
   const nameOf = ({ name }: Case) => `${suite} ${name}`;
   const chosen = cases.filter(({ name }) => name.includes(selection.case ?? ""));
   const together = chosen.filter(({ runsAlone }) => !runsAlone);
@@ -81,14 +82,14 @@ export async function play(
       const one = waiting.shift()!;
       const [theirs, ours] = await runOnBoth(peers, one, options);
       const own = newTally();
-      compareSteps(theirs, ours, one.name, own, options);
+      compareSteps(theirs, ours, one.name, own, judged);
       if (
         own.faults.size > 0 &&
         tally.repeated.filter((name) => name === nameOf(one)).length < repeats
       ) {
         tally.repeated.push(nameOf(one));
         alone.push(one);
-      } else compareSteps(theirs, ours, one.name, tally, options);
+      } else compareSteps(theirs, ours, one.name, tally, judged);
     }
   };
   await Promise.all(Array.from({ length: parallel }, () => work(together)));
@@ -172,7 +173,7 @@ function compareSteps(
   ours: readonly Step[],
   name: string,
   tally: Tally,
-  options: PlayOptions,
+  options: PlayOptions & Pick<Peer, "isEarlier">,
 ): void {
   for (let index = 0; index < Math.max(theirs.length, ours.length); index++) {
     const [left, right] = [theirs[index], ours[index]];
@@ -180,7 +181,9 @@ function compareSteps(
     // Several objects of one kind are cases with a number.
     const where = `${options.suite} ${name.replace(/#\d+$/, "")}: ${label}`;
     const found = differences(left?.value, right?.value);
-    const reasons = found.map((one) => options.isStrict ? undefined : reasonFor(where, one));
+    const reasons = found.map((one) =>
+      options.isStrict ? undefined : reasonFor(where, one, options.isEarlier)
+    );
     const faults = found.filter((_, at) => reasons[at] === undefined);
     tally.compared++;
     if (found.length === 0) tally.equal++;

@@ -13,7 +13,14 @@ function peerNamed(name: PeerName): Peer {
     json: {},
   };
   const send = () => Promise.resolve(response);
-  return { name, kubeconfig: "", server: "", send, watch: () => Promise.resolve([]) };
+  return {
+    name,
+    kubeconfig: "",
+    server: "",
+    isEarlier: false,
+    send,
+    watch: () => Promise.resolve([]),
+  };
 }
 
 /** Plays a case that differs in its first runs. @returns the numbers of the tally */

@@ -11,37 +11,17 @@ import { freePort } from "../free_port.ts";
 import { clientOf, HOLLOW, makeDataDir, startCluster } from "../system/cluster.ts";
 import { planEtcd } from "../system/peer_kubernetes.ts";
 import { requireTool } from "../system/tools.ts";
+import { type Features, OF_1_34 } from "./earlier_versions.ts";
 import { connect, type Peer, type Peers } from "./peer.ts";
 import { DEADLINE_MILLIS } from "../until.ts";
 
 const STOP_MILLIS = 5_000;
 
-/**
- * Enabled in Balsa, which follows 1.37; with them, an earlier release mostly responds like 1.37.
- */
-const GATES = [
-  ...["ClearingNominatedNodeNameAfterBinding", "ContainerRestartRules", "DRAConsumableCapacity"],
-  ...["DRADeviceBindingConditions", "DRADeviceTaints", "DRAExtendedResource"],
-  ...["DRAPartitionableDevices", "DeploymentReplicaSetTerminatingReplicas", "EnvFiles"],
-  ...["HPAConfigurableTolerance", "HostnameOverride", "ImageVolume"],
-  ...["MutableCSINodeAllocatableCount", "MutatingAdmissionPolicy"],
-  ...["NominatedNodeNameForExpectation", "PodTopologyLabelsAdmission"],
-  ...["RelaxedServiceNameValidation", "ResourceHealthStatus", "StrictIPCIDRValidation"],
-  ...["AllowUnsafeMalformedObjectDeletion", "ClusterTrustBundle", "ClusterTrustBundleProjection"],
-  ...["HPAScaleToZero", "MaxUnavailableStatefulSet", "PodCertificateRequest", "SELinuxMount"],
-  ...["StorageCapacityScoring", "DRADeviceTaintRules", "PersistentVolumeClaimUnusedSinceTime"],
-  ...["VolumeLimitScaling", "GenericWorkload"],
-];
-
-const OPTIONAL_VERSIONS = [
-  "admissionregistration.k8s.io/v1beta1",
-  "certificates.k8s.io/v1beta1",
-  "certificates.k8s.io/v1alpha1",
-  "resource.k8s.io/v1beta2",
-  "resource.k8s.io/v1alpha3",
-];
-/** Releases with the gate `GenericWorkload` need this version too; others reject it. */
-const WORKLOAD_VERSION = "scheduling.k8s.io/v1alpha2";
+/** Balsa serves these by default, unlike Kubernetes 1.37. */
+const OF_REFERENCE: Features = {
+  gates: ["GenericWorkload", "TopologyAwareWorkloadScheduling"],
+  versions: ["scheduling.k8s.io/v1beta1"],
+};
 
 /** The class that `balsa up` creates. */
 const LOCAL_PATH = {
@@ -66,8 +46,8 @@ export interface ClusterOptions {
   /** False if the real Kubernetes is only etcd and the API server. Default true. */
   readonly runsControllers?: boolean;
   /**
-   * A directory with kube-apiserver, kube-controller-manager and kube-scheduler. Default: those of
-   * conda-forge.
+   * A directory with kube-apiserver, kube-controller-manager and kube-scheduler of 1.37. Default:
+   * those of conda-forge, which are of 1.34.
    */
   readonly programs?: string;
   /** Further flags of both API servers. @param directory for the files that they name */
@@ -114,11 +94,10 @@ export async function startClusters(options: ClusterOptions = {}): Promise<Clust
 
 /** The clusters of another process: `main.ts serve` prints their directory. */
 export async function joinClusters(directory: string): Promise<Clusters> {
-  const [kubernetes, balsa] = await Promise.all(
-    (["kubernetes", "balsa"] as const).map((name) =>
-      connect(name, join(directory, `${name}.kubeconfig`))
-    ),
-  );
+  const kubeconfig = join(directory, "kubernetes.kubeconfig");
+  const { json } = await (await connect("kubernetes", kubeconfig)).send("GET", "/version");
+  const kubernetes = await connect("kubernetes", kubeconfig, isEarlier(json.gitVersion));
+  const balsa = await connect("balsa", join(directory, "balsa.kubeconfig"));
   const nothing = () => Promise.resolve();
   return { peers: { kubernetes, balsa }, directory, restartBalsa: nothing, stop: nothing };
 }
@@ -142,7 +121,7 @@ async function startKubernetes(
     mode: 0o600,
   });
   const run = (name: string, program: string, args: readonly string[]) =>
-    stops.push(spawn(program, args, join(directory, `${name}.log`)));
+    stops.push(spawn(program, args, join(directory, `${name}.log`)).stop);
   const { url: etcd, flags: etcdFlags } = planEtcd(directory);
   run("etcd", requireTool("etcd-3.5"), [...etcdFlags, "--unsafe-no-fsync"]);
   const find = (name: `kube-${"apiserver" | "controller-manager" | "scheduler"}`) =>
@@ -171,9 +150,7 @@ async function startKubernetes(
   ]);
   if (!runsPods) return peer;
   run("kube-scheduler", find("kube-scheduler"), [
-    ...[...common, "--secure-port", String(freePort())],
-    // With this gate the scheduler of 1.36.2 panics when a rule and a ResourceSlice exist.
-    ...["--feature-gates", gates.replace(",DRADeviceTaintRules=true", "")],
+    ...[...common, "--secure-port", String(freePort()), "--feature-gates", gates],
   ]);
   const client = await clientOf({ kubeconfig });
   stops.push(() => Promise.resolve(client.close()));
@@ -205,27 +182,30 @@ export async function startKubeApiServer(
   flags: readonly string[],
   stops: Stop[],
 ): Promise<{ readonly peer: Peer; readonly gates: string }> {
-  const gates = await gatesOf(program);
-  const hasWorkloads = gates.includes("GenericWorkload");
-  const versions = [...OPTIONAL_VERSIONS, ...(hasWorkloads ? [WORKLOAD_VERSION] : [])];
+  const { stdout } = await new Deno.Command(program, { args: ["--version"] }).output();
+  const is134 = isEarlier(new TextDecoder().decode(stdout));
+  const features = is134 ? OF_1_34 : OF_REFERENCE;
+  const gates = features.gates.map((name) => `${name}=true`).join(",");
   const log = join(directory, "kube-apiserver.log");
-  stops.push(spawn(program, [
+  const server = spawn(program, [
     ...await apiServerFlags(directory, pki, port, etcd),
     ...flags.includes("--authorization-mode") ? [] : ["--authorization-mode", "Node,RBAC"],
     ...["--feature-gates", gates, ...flags],
-    ...["--runtime-config", versions.map((version) => `${version}=true`).join(",")],
-  ], log));
-  const peer = await connect("kubernetes", kubeconfig);
-  await untilReady(peer, log);
+    ...["--runtime-config", features.versions.map((version) => `${version}=true`).join(",")],
+    // 1.37 does not start if it would have to publish a loopback address as an endpoint.
+    ...is134 ? [] : ["--endpoint-reconciler-type=none"],
+  ], log);
+  stops.push(server.stop);
+  const peer = await connect("kubernetes", kubeconfig, is134);
+  await untilReady(peer, server, log);
   return { peer, gates };
 }
 
-/** The value of `--feature-gates`, without the gates that this release does not know. */
-async function gatesOf(apiServer: string): Promise<string> {
-  const { stdout } = await new Deno.Command(apiServer, { args: ["--help"] }).output();
-  const help = new TextDecoder().decode(stdout);
-  return GATES.filter((name) => help.includes(`:${name}=true|false`))
-    .map((name) => `${name}=true`).join(",");
+/** @returns true for 1.34, false for 1.37. Errors: throws for another release. */
+function isEarlier(version: string): boolean {
+  if (version.includes("v1.34.")) return true;
+  if (version.includes("v1.37.")) return false;
+  throw new Error(`only Kubernetes 1.37 and 1.34 can be compared, not ${version.trim()}`);
 }
 
 async function apiServerFlags(
@@ -260,8 +240,13 @@ async function apiServerFlags(
   ];
 }
 
-/** Runs a program until the returned function ends it; its output goes to the file. */
-function spawn(program: string, args: readonly string[], log: string): Stop {
+interface Program {
+  readonly hasExited: () => boolean;
+  readonly stop: Stop;
+}
+
+/** Runs a program until it is stopped; its output goes to the file. */
+function spawn(program: string, args: readonly string[], log: string): Program {
   const child = new Deno.Command(program, {
     args: [...args],
     // These programs are written in Go, and there is memory enough to collect garbage seldom.
@@ -281,7 +266,7 @@ function spawn(program: string, args: readonly string[], log: string): Stop {
     await copied;
     console.error(`${program} exited with code ${code}:\n${await lastLines(log)}`);
   });
-  return async () => {
+  const stop = async () => {
     if (state === "running") {
       state = "stopping";
       child.kill("SIGTERM");
@@ -292,15 +277,17 @@ function spawn(program: string, args: readonly string[], log: string): Stop {
     await copied;
     file.close();
   };
+  return { hasExited: () => state === "exited", stop };
 }
 
 async function lastLines(log: string): Promise<string> {
   return (await Deno.readTextFile(log)).split("\n").slice(-15).join("\n");
 }
 
-async function untilReady(peer: Peer, log: string): Promise<void> {
+async function untilReady(peer: Peer, server: Program, log: string): Promise<void> {
   const end = performance.now() + DEADLINE_MILLIS;
   while (performance.now() < end) {
+    if (server.hasExited()) throw new Error(`kube-apiserver has exited:\n${await lastLines(log)}`);
     const response = await peer.send("GET", "/readyz").catch(() => null);
     if (response?.code === 200) return;
     await new Promise((resolve) => setTimeout(resolve, 300));

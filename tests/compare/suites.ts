@@ -20,6 +20,8 @@ type Suite = (peers: Peers, options: SuiteOptions) => Promise<readonly Case[]>;
 
 /** These are not a part of the suite `requests`. */
 const OWN_FILES = ["controllers.yaml", "configured_guards.yaml"];
+/** The cases of this file are about changes since 1.34. */
+const NEWEST_FILE = "newest.yaml";
 /** Takes time, and is left out of short runs. */
 const SLOW_CASES = /^(controllers|kubectl)\.yaml$/;
 
@@ -29,11 +31,16 @@ const fields = (isUpdate: boolean, isNull = false): Suite => (peers, { seed }) =
 const mixed = (isUpdate: boolean): Suite => (peers, { seed, isAll }) =>
   fieldCases(peers, { mixed: isAll ? 150 : 10, seed, isUpdate, isNull: false });
 
+const requests: Suite = ({ kubernetes }, { isAll }) =>
+  writtenCases((file) => {
+    if (file === NEWEST_FILE) return !kubernetes.isEarlier;
+    return !OWN_FILES.includes(file) && (isAll || !SLOW_CASES.test(file));
+  });
+
 export const SUITES: Readonly<Record<string, Suite>> = {
-  requests: (_peers, { isAll }) =>
-    writtenCases((file) => !OWN_FILES.includes(file) && (isAll || !SLOW_CASES.test(file))),
+  requests,
   formats: () => Promise.resolve(formatCases()),
-  lives: async () => [...await lifeCases(), customSubresources],
+  lives: async (peers) => [...await lifeCases(peers), customSubresources],
   mixed: mixed(false),
   "mixed-updates": mixed(true),
   applies: (_peers, { seed, isAll }) => Promise.resolve(applyCases(seed, isAll ? 40 : 6)),

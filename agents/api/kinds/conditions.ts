@@ -1,6 +1,6 @@
 /**
  * Validation of conditions.
- * Source: ValidateConditions of apimachinery's pkg/apis/meta/v1/validation (v1.36).
+ * Source: ValidateConditions of apimachinery's pkg/apis/meta/v1/validation (v1.37).
  */
 import type { Condition } from "../meta.ts";
 import { checkQualifiedName, patternMessage } from "../names.ts";
@@ -21,10 +21,11 @@ export function validateConditions(
   const types = new Set<string>();
   conditions.forEach(({ type, status, lastTransitionTime, ...condition }, index) => {
     const at = `${path}[${index}]`;
-    if (types.has(type)) problems.duplicate(`${at}.type`, type);
+    if (types.has(type)) problems.duplicate(at, type);
     types.add(type);
-    problems.checkName(`${at}.type`, type, checkQualifiedName);
-    if (!STATUSES.includes(status)) problems.notSupported(`${at}.status`, status, STATUSES);
+    if (!type) problems.required(`${at}.type`);
+    else problems.checkName(`${at}.type`, type, checkQualifiedName);
+    problems.oneOf(`${at}.status`, status, STATUSES);
     const { observedGeneration = 0, reason = "", message = "" } = condition;
     if (observedGeneration < 0) {
       const detail = "must be greater than or equal to zero";

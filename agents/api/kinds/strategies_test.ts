@@ -1,7 +1,7 @@
 /**
  * Tests of each kind's strategy for create, update and delete, compared with a table of upstream's.
  * Source: AllowCreateOnUpdate, AllowUnconditionalUpdate, ReturnDeletedObject and the generations of
- * PrepareForCreate in pkg/registry, apiextensions-apiserver and kube-aggregator (v1.36).
+ * PrepareForCreate in pkg/registry, apiextensions-apiserver and kube-aggregator (v1.37).
  */
 import assert from "node:assert/strict";
 import { resources } from "../resources.ts";
@@ -63,12 +63,12 @@ apiservices.apiregistration.k8s.io: version
 flowschemas.flowcontrol.apiserver.k8s.io: counted
 prioritylevelconfigurations.flowcontrol.apiserver.k8s.io: counted
 deviceclasses.resource.k8s.io: object counted
-devicetaintrules.resource.k8s.io: object counted
+devicetaintrules.resource.k8s.io: version object counted
 resourceclaims.resource.k8s.io: object
 resourceclaimtemplates.resource.k8s.io: object
 resourceslices.resource.k8s.io: object counted
-podgroups.scheduling.k8s.io:
-workloads.scheduling.k8s.io:
+podgroups.scheduling.k8s.io: version
+workloads.scheduling.k8s.io: version
 csidrivers.storage.k8s.io: version object
 csinodes.storage.k8s.io: version object
 csistoragecapacities.storage.k8s.io: version

@@ -64,6 +64,7 @@ export const csiNodes: Resource = defineResource({
   kind: "CSINode",
   plural: "csinodes",
   scope: "Cluster",
+  subresources: (parent) => [partOf(parent, "status")],
   rules: csiNodeRules,
 });
 

@@ -5,8 +5,9 @@
  *     Type [kind] [atomic] [wrapped]: FIELD; FIELD; …
  *
  * A field is `name number [][]|{}type [inline] [!] [*] [?] [omitzero] [patch=…] [merge=…] [list=…]
- * [keys=…] [enum=…]`, where `!` is required, `*` a pointer in Go, `?` left out of JSON when empty,
- * which for structs takes `omitzero`.
+ * [keys=…] [enum=…] [default=…]`, where `!` is required, `*` a pointer in Go, `?` left out of JSON
+ * when empty, which for structs takes `omitzero`. The last two have the escapes of JSON, also
+ * for spaces.
  */
 import { tableTexts } from "./tables.ts";
 
@@ -230,8 +231,9 @@ function parseField(key: string, line: string): Field {
   const options = line.includes("=") ? flags : NONE;
   const option = (label: string) =>
     options.find((flag) => flag.startsWith(`${label}=`))?.slice(label.length + 1) ?? "";
-  const list = (label: string, separator: string) =>
-    options === NONE ? NONE : option(label).split(separator).filter(Boolean);
+  const list = (label: string) =>
+    options === NONE ? NONE : option(label).split(",").filter(Boolean);
+  const choices = option("enum");
   const fallback = option("default");
   return {
     name,
@@ -244,13 +246,13 @@ function parseField(key: string, line: string): Field {
     pointer: flags.includes("*"),
     omitEmpty: flags.includes("?"),
     omitZero: flags.includes("omitzero"),
-    patchStrategies: list("patch", ","),
+    patchStrategies: list("patch"),
     mergeKey: option("merge"),
     listType: option("list") as Field["listType"],
-    listKeys: list("keys", ","),
+    listKeys: list("keys"),
     atomic: flags.includes("atomic"),
     granular: flags.includes("granular"),
-    enumValues: list("enum", "|"),
+    enumValues: choices === "" ? NONE : JSON.parse(`"${choices}"`).split("|"),
     defaultValue: fallback === "" ? undefined : JSON.parse(fallback),
   };
 }

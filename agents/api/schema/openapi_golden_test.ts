@@ -69,3 +69,36 @@ for (const { group, version } of openApiV3Versions(rows)) {
     assert.equal(text, Deno.readTextFileSync(file), `UPDATE=1 deno test rewrites ${name}.txt`);
   });
 }
+
+function schemasOf(group: string, version: string): Record<string, Json> {
+  const { components } = buildOpenApiV3(rows, { group, version });
+  return (components as { schemas: Record<string, Json> }).schemas;
+}
+
+Deno.test("OpenAPI: each resource's schema names its group, version and kind", () => {
+  for (const of of openApiV3Versions(rows)) {
+    const schemas = schemasOf(of.group, of.version);
+    for (const { group, version, kind, typeName } of rows) {
+      if (group !== of.group || version !== of.version) continue;
+      const named = schemas[typeName]["x-kubernetes-group-version-kind"];
+      assert.deepEqual(named, [{ group, kind, version }]);
+    }
+  }
+});
+
+Deno.test("OpenAPI: enums have empty values, spaces, and each form of Go's constants", () => {
+  const enumOf = (group: string, type: string, field: string) => {
+    const properties = schemasOf(group, "v1")[`io.k8s.api.${type}`].properties as Json;
+    const schema = properties[field] as Json;
+    return ((schema.items ?? schema) as Json).enum as string[];
+  };
+  const request = "certificates.v1.CertificateSigningRequestSpec";
+  const usages = enumOf("certificates.k8s.io", request, "usages");
+  assert.equal(usages.length, 23);
+  assert.ok(usages.includes("client auth"));
+  assert.deepEqual(enumOf("", "core.v1.ServiceSpec", "ipFamilies"), ["", "IPv4", "IPv6"]);
+  const pathTypes = enumOf("networking.k8s.io", "networking.v1.HTTPIngressPath", "pathType");
+  assert.deepEqual(pathTypes, ["Exact", "ImplementationSpecific", "Prefix"]);
+  const addressTypes = enumOf("discovery.k8s.io", "discovery.v1.EndpointSlice", "addressType");
+  assert.deepEqual(addressTypes, ["FQDN", "IPv4", "IPv6"]);
+});

@@ -20,7 +20,7 @@ export function buildOpenApiV2(rows: readonly Resource[]): Record<string, unknow
     info: { title: "Kubernetes", version: "v1.37.0" },
     paths: Object.fromEntries(Object.entries(paths).sort(([a], [b]) => a < b ? -1 : 1)),
     definitions: {
-      ...collectSchemas(rows.flatMap(referredTypes), V2),
+      ...collectSchemas(rows.flatMap(referredTypes), rows, V2),
       ...customSchemas(rows, V2),
     },
   };

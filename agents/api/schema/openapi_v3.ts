@@ -38,7 +38,7 @@ export function buildOpenApiV3(
     paths: Object.fromEntries(Object.entries(paths).sort(([a], [b]) => a < b ? -1 : 1)),
     components: {
       schemas: {
-        ...collectSchemas(own.flatMap(referredTypes), V3),
+        ...collectSchemas(own.flatMap(referredTypes), own, V3),
         ...customSchemas(own, V3),
       },
       securitySchemes: {

@@ -242,7 +242,7 @@ Deno.test("generator: reads fields, markers and enumerations", () => {
     ].join("\n"),
     "core.v1",
   );
-  assert.deepEqual(types.get("Color")?.enumValues, ["Red"]);
+  assert.deepEqual([...types.get("Color")!.constants.values()], ['"Red"']);
   const thing = types.get("Thing");
   assert.equal(thing?.isKind, true);
   assert.equal(thing?.fields[0].number, 3);

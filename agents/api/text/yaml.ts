@@ -29,8 +29,6 @@ export interface ParsedYaml {
   readonly duplicates: readonly string[];
 }
 
-/** Beyond this a reader that calls itself runs out of stack. */
-const MAX_DEPTH = 500;
 /**
  * Maximum number of values that aliases repeat, in a small document and for each value of a large
  * one.
@@ -47,7 +45,6 @@ export function parseYaml(
   text: string,
   { keepsText = false }: { readonly keepsText?: boolean | RegExp } = {},
 ): ParsedYaml {
-  if (bracketDepth(text) > MAX_DEPTH) throw new SyntaxError("yaml: exceeded max depth");
   const lines = new LineCounter();
   try {
     const root = onlyDocument(text, lines);
@@ -265,17 +262,6 @@ function taggedValue(tag: string, text: string): unknown {
 
 function isPlain({ type, tag }: Scalar): boolean {
   return tag === undefined && type === Scalar.PLAIN;
-}
-
-/** The nesting depth of brackets; the library's parser is recursive. */
-function bracketDepth(text: string): number {
-  let [depth, deepest] = [0, 0];
-  for (let i = 0; i < text.length; i++) {
-    const code = text.charCodeAt(i);
-    if (code === 0x5b || code === 0x7b) deepest = Math.max(deepest, ++depth);
-    else if ((code === 0x5d || code === 0x7d) && depth > 0) depth--;
-  }
-  return deepest;
 }
 
 /**

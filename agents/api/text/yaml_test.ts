@@ -192,3 +192,15 @@ Deno.test("YAML: in a configuration, null is an absent value and duplicate keys 
   assert.equal(parseConfigText("# x\n---\n", { isOptional: true }), null);
   assert.throws(() => parseConfigText("a: 1\na: 2"), /^SyntaxError: yaml: line 2: key "a" already/);
 });
+
+Deno.test("only lists and maps count as depth, not brackets in texts and comments", () => {
+  const colours = "\\033[32m{".repeat(600);
+  for (const text of [`a: |-\n  ${colours}`, `a: '${colours}'`, `a: ${colours} # ${colours}`]) {
+    assert.deepEqual(parseYaml(text).value, { a: colours });
+  }
+  const nested = (depth: number) => `${"[".repeat(depth)}1${"]".repeat(depth)}`;
+  assert.equal(JSON.stringify(parseYaml(nested(500)).value), nested(500));
+  assert.throws(() => parseYaml(nested(501)), /exceeded max depth/);
+  // Closing brackets in texts must not hide the depth.
+  assert.throws(() => parseYaml('["]",'.repeat(600) + "]".repeat(600)), /exceeded max depth/);
+});

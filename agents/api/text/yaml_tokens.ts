@@ -34,11 +34,22 @@ class GoLexer extends Lexer {}
   return step.value;
 };
 
-/** @param lines gets the offset of each line */
+/** Beyond this a reader that calls itself runs out of stack. */
+const MAX_DEPTH = 500;
+/** The parser's stack also has the document, and the scalar that it reads. */
+const MAX_STACK = MAX_DEPTH + 2;
+
+/**
+ * @param lines gets the offset of each line
+ * Errors: throws RangeError if lists and maps are nested too deeply.
+ */
 export function* yamlTokens(text: string, lines: LineCounter): Generator<CST.Token> {
   const parser = new Parser(lines.addNewLine);
   lines.addNewLine(0);
-  for (const lexeme of new GoLexer().lex(text)) yield* parser.next(lexeme);
+  for (const lexeme of new GoLexer().lex(text)) {
+    yield* parser.next(lexeme);
+    if (parser.stack.length > MAX_STACK) throw new RangeError("exceeded max depth");
+  }
   yield* parser.end();
 }
 

@@ -43,7 +43,11 @@ export interface TableParts {
   readonly apiVersion?: string | undefined;
   /** True if the rows omit managedFields. */
   readonly dropsManagers?: boolean | undefined;
+  /** The name of the object that is marked as the default. */
+  readonly defaultName?: string | undefined;
 }
+
+type RowParts = Omit<TableParts, "objects" | "metadata" | "withColumns">;
 
 export function tableOf(parts: TableParts): Record<string, unknown> {
   const columns = columnsOf(parts.resource, parts.objects[0]?.kind);
@@ -59,7 +63,7 @@ export function tableOf(parts: TableParts): Record<string, unknown> {
 /** One row of the table that `tableOf` makes. */
 export function tableRow(
   object: KubeObject,
-  parts: Pick<TableParts, "resource" | "include" | "nowMillis" | "apiVersion" | "dropsManagers">,
+  parts: RowParts,
 ): Record<string, unknown> {
   return rowOf(columnsOf(parts.resource, object.kind), object, parts);
 }
@@ -80,11 +84,13 @@ function definitionOf(column: TableColumn): Record<string, unknown> {
 function rowOf(
   columns: readonly TableColumn[],
   object: KubeObject,
-  parts: Pick<TableParts, "include" | "nowMillis" | "apiVersion" | "isBookmark" | "dropsManagers">,
+  parts: RowParts,
 ): Record<string, unknown> {
   const cells = columns.map((column) =>
     parts.isBookmark ? "" : column.cell(object, parts.nowMillis)
   );
+  const { defaultName } = parts;
+  if (defaultName !== undefined && defaultName === object.metadata.name) cells[0] += " (default)";
   if (parts.include === "None") return { cells };
   const metadata = parts.dropsManagers ? withoutManagedFields(object.metadata) : object.metadata;
   if (parts.include === "Object") return { cells, object: { ...object, metadata } };

@@ -38,6 +38,8 @@ export async function changeOrCreate(
     }
     try {
       const draft = makeDraft();
+      // Unlike a POST, these requests can name the version of an object that no longer exists.
+      delete draft.metadata.resourceVersion;
       await authorizeCreate(deps.authorizer, target);
       refuseNextNamespace(target, deps.watchCache, namespaceUid);
       return await createObject(deps, target, draft, options);

@@ -1,6 +1,6 @@
 /**
  * Tests of status codes and causes that clients rely on. Expected: the responses of kube-apiserver
- * 1.34 or the source of 1.36; `tests/compare/` compares many more with the real program.
+ * 1.37; `tests/compare/` compares many more with the real program.
  */
 import assert from "node:assert/strict";
 import { withApi } from "../../../tests/fakes/api_server.ts";
@@ -70,7 +70,7 @@ const autoscaler = (spec: Json) => ({
 const AUTOSCALERS = "/apis/autoscaling/v2/namespaces/default/horizontalpodautoscalers";
 
 const CREATED: readonly Row[] = [
-  [core("configmaps"), metadata(owner), 422, [invalid("metadata.ownerReferences.uid")]],
+  [core("configmaps"), metadata(owner), 422, [required("metadata.ownerReferences[0].uid")]],
   [core("configmaps"), metadata({ finalizers: ["a"] }), 422, [invalid("metadata.finalizers[0]")]],
   [LEASES, metadata({ finalizers: ["a"] }), 201],
   [core("configmaps"), metadata({ resourceVersion: "0" }), 201],
@@ -123,7 +123,7 @@ const CREATED: readonly Row[] = [
     invalid("spec.minAvailable"),
   ]],
   [BUDGETS, { ...metadata(owner), spec: { minAvailable: 1 } }, 422, [
-    invalid("metadata.ownerReferences.uid"),
+    required("metadata.ownerReferences[0].uid"),
   ]],
   [DEFINITIONS, definition(undefined), 422, [required("spec.versions[0].schema.openAPIV3Schema")]],
   [DEFINITIONS, openDefinition("a"), 422, [

@@ -412,14 +412,11 @@ Deno.test("autoscaler: a target that a user has scaled to zero stays there", () 
   assert.equal(planQueue(25, { status: started.status }).replicas, undefined);
 });
 
-Deno.test("autoscaler: the status and the conditions of a sync have its generation", () => {
+Deno.test("autoscaler: the status of a sync has its generation, but not the conditions", () => {
   const first = plan({}, { pods: many(2, { cpu: 1000 }), generation: 3 }).status;
   const { status } = plan({}, { pods: many(4, { cpu: 500 }), generation: 4, status: first });
   assert.equal(status?.observedGeneration, 4);
-  assert.deepEqual(
-    status?.conditions?.map((one) => `${one.type} ${one.observedGeneration}`),
-    ["AbleToScale 4", "ScalingActive 4", "ScalingLimited 4", "ScaledToZero 3"],
-  );
+  assert.ok(status?.conditions?.every((one) => one.observedGeneration === undefined));
 });
 
 Deno.test("autoscaler: a sync finds its rivals without reading the other autoscalers", () => {

@@ -421,15 +421,11 @@ function conclude(context: Context, scale: KubeObject, decision: Decision): read
   return [...isToZero ? inOrder(done, [rescale]) : inOrder([rescale], done), again];
 }
 
-/** Writes the status; it and the conditions that this sync has set get the generation. */
+/** Writes the status with the generation. As upstream, the conditions don't get it. */
 function report(autoscaler: HorizontalPodAutoscaler, status: Status): Write[] {
   const { generation } = autoscaler.metadata;
   const observed = generation ? { observedGeneration: generation } : {};
-  const before = new Set(autoscaler.status?.conditions);
-  const conditions = status.conditions?.map((one) =>
-    before.has(one) ? one : { ...one, ...observed }
-  );
-  return statusWrite(autoscalers, autoscaler, { ...status, ...observed, conditions });
+  return statusWrite(autoscalers, autoscaler, { ...status, ...observed });
 }
 
 interface Failure {

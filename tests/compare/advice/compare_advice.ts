@@ -68,7 +68,7 @@ export async function compareAdvice(
   { parallel, programs, onResult, onFinished }: ComparisonOptions,
 ): Promise<void> {
   const version = `v${await versionOf(programOf("kube-scheduler", programs))}`;
-  const hasGangs = Number(version.split(".")[1]) >= 36;
+  const hasGangs = Number(version.split(".")[1]) >= 37;
   const pki = await Deno.makeTempDir();
   const plane = await RealPlane.start({ programs, hasGangs });
   // One answer at a time: the first fork creates the keys for all.

@@ -6,7 +6,7 @@
  * A run continues the results in the directory until there are `--count` scenarios.
  * `--seed` adds a cluster. `--again` first repeats Balsa's answers to the recorded scenarios,
  * with `--kind` only those of fit, apply, node or steps.
- * `--programs DIRECTORY` has other Kubernetes programs; from 1.36 on, the clusters have gangs.
+ * `--programs DIRECTORY` has other Kubernetes programs; from 1.37 on, the clusters have gangs.
  * The exit code is 1 if a positive answer is false, if more than 2 % of the negative ones are, or if
  * a cluster is unfinished.
  */

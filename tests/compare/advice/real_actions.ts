@@ -5,7 +5,7 @@ import * as rows from "../../../agents/api/resources.ts";
 import { ApiError } from "../../../agents/api/status.ts";
 import { REVISION_LABEL } from "../../../agents/controller_manager/apps/controller_revisions.ts";
 import { resourceOf } from "../../../agents/lab/simulation/controllers/timeline.ts";
-import { POD_GROUPS, type RealPlane } from "./real_plane.ts";
+import type { RealPlane } from "./real_plane.ts";
 
 /** Times without a change, after which a cluster has settled; volumes are checked each second. */
 const SUCCESS_MILLIS = 2_000;
@@ -162,7 +162,9 @@ export class RealCluster {
   #isQueued(pod: KubeObject): boolean {
     const name = pod.spec.schedulingGroup?.podGroupName;
     if (name === undefined) return true;
-    const group = this.#plane.list(this.#name, POD_GROUPS).find((it) => it.metadata.name === name);
+    const group = this.#plane.list(this.#name, rows.podGroups).find((it) =>
+      it.metadata.name === name
+    );
     const { length } = this.#pods().filter((it) => appOf(it) === appOf(pod));
     return length >= group?.spec.schedulingPolicy.gang.minCount;
   }

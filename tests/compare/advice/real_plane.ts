@@ -9,7 +9,6 @@ import { ApiError } from "../../../agents/api/status.ts";
 import type { Client } from "../../../agents/client/client.ts";
 import { type Change, Informer } from "../../../agents/client/informer.ts";
 import { resourceOf } from "../../../agents/lab/simulation/controllers/timeline.ts";
-import { inCurrentVersion } from "../../../agents/lab/sources/earlier_versions.ts";
 import { sleep, systemClock } from "../../../agents/machine/clock.ts";
 import { deployment, podSpec } from "../../support/fork_objects.ts";
 import { type BareKubernetes, startBareKubernetes } from "../../system/bare_kubernetes.ts";
@@ -35,8 +34,7 @@ const WATCHED = [
   ...[rows.deviceClasses, rows.resourceClaims, rows.resourceClaimTemplates],
 ];
 
-export const POD_GROUPS = rows.findResource("scheduling.k8s.io", "v1alpha2", "podgroups")!;
-const GANG_GATES = ["GenericWorkload", "GangScheduling", "TopologyAwareWorkloadScheduling"];
+const GANG_GATES = ["GenericWorkload", "TopologyAwareWorkloadScheduling"];
 
 export interface PlaneOptions {
   readonly programs?: string;
@@ -85,14 +83,14 @@ export class RealPlane {
       await startBareKubernetes({
         "kube-apiserver": [
           ...["--enable-priority-and-fairness=false", ...gates],
-          ...hasGangs ? ["--runtime-config=scheduling.k8s.io/v1alpha2=true"] : [],
+          ...hasGangs ? ["--runtime-config=scheduling.k8s.io/v1beta1=true"] : [],
         ],
         "kube-scheduler": gates,
         "kube-controller-manager": [
           ...[`--controllers=${CONTROLLERS}`, "--node-monitor-grace-period=99h", ...gates],
         ],
       }, programs),
-      hasGangs ? [...WATCHED, POD_GROUPS] : WATCHED,
+      hasGangs ? [...WATCHED, rows.podGroups] : WATCHED,
     );
     try {
       await plane.#prepare();
@@ -118,9 +116,7 @@ export class RealPlane {
   copyOf(cluster: string): Map<Resource, KubeObject[]> {
     return new Map(this.#watched.map((resource) => {
       const all = structuredClone([...this.list(cluster, resource), ...this.list("", resource)]);
-      return resource === POD_GROUPS
-        ? [rows.podGroups, all.map(inCurrentVersion)]
-        : [resource, all];
+      return [resource, all];
     }));
   }
 
@@ -170,7 +166,7 @@ export class RealPlane {
       informer.addHandler((changes) => {
         for (const change of changes) {
           const { type, object } = change;
-          const isNoise = [rows.pods, POD_GROUPS].includes(resource) && isNewMessage(change);
+          const isNoise = [rows.pods, rows.podGroups].includes(resource) && isNewMessage(change);
           if (!isNoise) this.#changed.set(clusterOf(object), this.#ticks);
           if (type !== "delete") this.#react(resource, object).catch((it) => this.#fail(it));
         }

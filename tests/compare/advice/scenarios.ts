@@ -145,7 +145,7 @@ function gangOf(dice: Dice, name: string, replicas: number): KubeObject {
     schedulingPolicy: { gang: { minCount } },
     ...dice.percent(30) && { schedulingConstraints: { topology: [{ key: ZONE }] } },
   };
-  return objectOf("scheduling.k8s.io/v1alpha2", "PodGroup", name, { spec });
+  return objectOf("scheduling.k8s.io/v1beta1", "PodGroup", name, { spec });
 }
 
 function settingsOf(dice: Dice, kind: string): Fields {

@@ -68,7 +68,7 @@ finalizers and owners:
   - pause 1
   - GET configmaps
   - briefly POST configmaps: { metadata: { name: "owner2" }, data: {} }
-  - save uid7: ["configmaps", "metadata.uid"]
+  - save uid7: ["configmaps/owner2", "metadata.uid"]
   - quietly POST configmaps: {
       metadata: {
         name: "fg0",
@@ -123,12 +123,11 @@ finalizers and owners:
   - rest configmaps/owner2
   - briefly GET configmaps/owner2
   - POST configmaps?dryRun=All: { metadata: { name: "x", ownerReferences: [{}] }, data: {} }
-  - save uid11: ["configmaps/owner2", "metadata.uid"]
   - POST configmaps?dryRun=All: {
       metadata: {
         name: "x",
         ownerReferences: [
-          { apiVersion: "v1", kind: "ConfigMap", name: "owner2", uid: "{uid11}", controller: true },
+          { apiVersion: "v1", kind: "ConfigMap", name: "owner2", uid: "{uid7}", controller: true },
           { apiVersion: "v1", kind: "ConfigMap", name: "x", uid: "y", controller: true },
         ],
       },
@@ -137,7 +136,7 @@ finalizers and owners:
   - POST configmaps?dryRun=All: {
       metadata: {
         name: "x",
-        ownerReferences: [{ apiVersion: "v1", kind: "Event", name: "owner2", uid: "{uid11}" }],
+        ownerReferences: [{ apiVersion: "v1", kind: "Event", name: "owner2", uid: "{uid7}" }],
       },
       data: {},
     }
@@ -145,7 +144,7 @@ finalizers and owners:
       metadata: {
         name: "x",
         ownerReferences: [
-          { apiVersion: "a/b/c", kind: "ConfigMap", name: "owner2", uid: "{uid11}" },
+          { apiVersion: "a/b/c", kind: "ConfigMap", name: "owner2", uid: "{uid7}" },
         ],
       },
       data: {},

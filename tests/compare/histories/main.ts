@@ -18,9 +18,6 @@ import { describePlay, reportOf } from "./report.ts";
 import { KINDS, makeHistories } from "./kinds/all.ts";
 import { Recording } from "./recording.ts";
 
-/** The histories play the scheduler and the kubelets themselves. */
-const OPTIONS = { runsPods: false };
-
 async function main(): Promise<number> {
   const { values, positionals } = parseArgs({
     args: Deno.args,
@@ -35,10 +32,13 @@ async function main(): Promise<number> {
       restart: { type: "string", default: "0" },
       recording: { type: "string" },
       servers: { type: "string" },
+      programs: { type: "string" },
     },
   });
+  // The histories play the scheduler and the kubelets themselves.
+  const options = { runsPods: false, programs: values.programs };
   if (positionals[0] === "serve") {
-    await serve(OPTIONS);
+    await serve(options);
     return 0;
   }
   const unknown = positionals.filter((name) => !KINDS.includes(name));
@@ -50,7 +50,7 @@ async function main(): Promise<number> {
     console.error("--restart can't restart the cluster of another process; omit --servers");
     return 2;
   }
-  const clusters = await (values.servers ? joinClusters(values.servers) : startClusters(OPTIONS));
+  const clusters = await (values.servers ? joinClusters(values.servers) : startClusters(options));
   const seed = Number(values.seed);
   const count = Number(values.count);
   const kinds = positionals.length > 0 ? positionals : KINDS;

@@ -1,7 +1,7 @@
 /**
  * Compares what Kubernetes and Balsa send to other programs in the same scenarios.
  *
- *     deno run -A tests/compare/outgoing/main.ts [--case TEXT] [--strict]
+ *     deno run -A tests/compare/outgoing/main.ts [--case TEXT] [--strict] [--programs DIRECTORY]
  */
 import { parseArgs } from "node:util";
 import { report } from "../main.ts";
@@ -16,11 +16,12 @@ import { LEFT_CASES } from "./left_for_others.ts";
 /** Starts both clusters, plays the cases, and stops them. */
 export async function compareOutgoing(
   options: Pick<PlayOptions, "isStrict" | "repeats" | "selection">,
+  programs?: string,
 ): Promise<Tally> {
   await using stack = new AsyncDisposableStack();
   const webhooks = stack.adopt(await startConfiguredWebhooks(), (one) => one.close());
   const flagsIn = (directory: string) => webhookFlags(webhooks, directory);
-  const clusters = await startClusters({ runsPods: false, flagsIn });
+  const clusters = await startClusters({ runsPods: false, flagsIn, programs });
   stack.defer(clusters.stop);
   // The first one waits 15 s for the autoscaler of Kubernetes.
   const cases = [
@@ -37,9 +38,16 @@ export async function compareOutgoing(
 }
 
 if (import.meta.main) {
-  const options = { case: { type: "string" }, strict: { type: "boolean" } } as const;
+  const options = {
+    case: { type: "string" },
+    strict: { type: "boolean" },
+    programs: { type: "string" },
+  } as const;
   const { values } = parseArgs({ args: Deno.args, options });
-  const tally = await compareOutgoing({ selection: values, isStrict: values.strict });
+  const tally = await compareOutgoing(
+    { selection: values, isStrict: values.strict },
+    values.programs,
+  );
   console.log(report(tally));
   Deno.exit(tally.faults.size === 0 ? 0 : 1);
 }

@@ -129,11 +129,12 @@ function formatField(field: GoField, group: GoGroup, all: Groups): string {
   if (atomic) words.push("atomic");
   if (first("structType") === "granular") words.push("granular");
   const values = enumOf(field.type, group, all);
-  if (values.length > 0) words.push(`enum=${values.join("|")}`);
+  if (values.length > 0) {
+    words.push(`enum=${values.map((value) => jsonWord(value).slice(1, -1)).join("|")}`);
+  }
   const fallback = first("default");
   if (fallback && !fallback.startsWith("ref(")) {
-    // Spaces separate the words of a field.
-    words.push(`default=${JSON.stringify(JSON.parse(fallback)).replaceAll(" ", "\\u0020")}`);
+    words.push(`default=${jsonWord(JSON.parse(fallback))}`);
   }
   return words.join(" ").replaceAll("\\", "\\\\").replaceAll("`", "\\`");
 }
@@ -147,7 +148,25 @@ function lookUp(name: string, group: GoGroup, all: Groups): [GoType, GoGroup] | 
 
 function enumOf(goType: string, group: GoGroup, all: Groups): string[] {
   const found = lookUp(goType.replace(/^\[\]/, ""), group, all);
-  return found?.[0].isEnum ? [...new Set(found[0].enumValues)].sort() : [];
+  if (!found?.[0].isEnum) return [];
+  const values = [...found[0].constants.values()].map((value) => textOfConstant(value, all));
+  return [...new Set(values)].sort();
+}
+
+/** @param value a quoted text, or a constant such as `core.v1.IPv4Protocol` */
+function textOfConstant(value: string, all: Groups): string {
+  if (value.startsWith('"')) return value.slice(1, -1);
+  const dot = value.lastIndexOf(".");
+  for (const { constants } of all.get(value.slice(0, dot))?.types.values() ?? []) {
+    const other = constants.get(value.slice(dot + 1));
+    if (other !== undefined) return textOfConstant(other, all);
+  }
+  throw new Error(`no such constant ${value}`);
+}
+
+/** Spaces separate the words of a field, so a word has them as escapes of JSON. */
+function jsonWord(value: unknown): string {
+  return JSON.stringify(value).replaceAll(" ", "\\u0020");
 }
 
 /**

@@ -19,8 +19,8 @@ export interface GoType {
   readonly fields: GoField[];
   /** Set for named strings, slices and maps. */
   readonly underlying?: string;
-  /** Values of a named string that is marked as an enumeration. */
-  readonly enumValues: string[];
+  /** The constants of a named string by their names: a quoted text, or another constant's name. */
+  readonly constants: Map<string, string>;
   readonly isEnum: boolean;
   isKind: boolean;
   readonly atomicStruct: boolean;

@@ -2,6 +2,10 @@
 import type { GoGroup, GoType } from "./go_types.ts";
 
 const FIELD = /^\t(?:(\w+)\s+)?([\w.*[\]]+)\s+`([^`]*)`/;
+/** `Name Type = "text"` */
+const TYPED_CONSTANT = /^(?:const)?\s*(\w+)\s+(\w+)\s+= ("[^"]*")/;
+/** `Name = Type("text")`, or `Name = Type(v1.Other)` */
+const CONVERTED_CONSTANT = /^(?:const)?\s*(\w+)\s+= (\w+)\(("[^"]*"|\w+\.\w+)\)/;
 const IMPORT =
   /^(?:import)?\s+(\w+ )?"k8s\.io\/(?:api|apimachinery\/pkg\/apis)\/([a-z]+)\/(v\d\w*)"/;
 
@@ -44,9 +48,10 @@ interface DeclarationLine {
 }
 
 function readDeclaration({ line, types, markers, packages }: DeclarationLine): GoType | null {
-  const value = /^(?:const)?\s*\w+\s+(\w+)\s+= "([^"]*)"/.exec(line);
-  if (value) {
-    types.get(value[1])?.enumValues.push(value[2]);
+  const constant = TYPED_CONSTANT.exec(line) ?? CONVERTED_CONSTANT.exec(line);
+  if (constant) {
+    const [, name, type, value] = constant;
+    types.get(type)?.constants.set(name, value.startsWith('"') ? value : resolve(value, packages));
     return null;
   }
   const declared = /^type (\w+) (?:= )?(.+?)\s*(\/\/.*)?$/.exec(line);
@@ -56,7 +61,7 @@ function readDeclaration({ line, types, markers, packages }: DeclarationLine): G
     name: declared[1],
     fields: [],
     ...(isStruct ? {} : { underlying: resolve(declared[2], packages) }),
-    enumValues: [],
+    constants: new Map(),
     isEnum: markers.has("enum"),
     isKind: false,
     atomicStruct: markers.get("structType")?.[0] === "atomic",

@@ -18,12 +18,14 @@ import type {
   Mutation,
   ParamKind,
   ParamRef,
+  ValidatingAdmissionPolicy,
   ValidatingAdmissionPolicyBindingSpec,
   ValidatingAdmissionPolicySpec,
   Validation,
   Variable,
 } from "../../schema/generated/admissionregistration_v1.ts";
 import { ageColumn, column, nameColumn } from "../columns.ts";
+import { validateConditions } from "../conditions.ts";
 import { ownStatus } from "../prepare.ts";
 import { Problems } from "../problems.ts";
 import {
@@ -276,11 +278,24 @@ function paramCell({ spec }: KubeObject): string {
   return selector === null ? "<unset>" : formatLabelSelector(selector);
 }
 
+function validateStatusUpdate(draft: KubeObject): FieldError[] {
+  const problems = new Problems();
+  const { conditions, typeChecking } = (draft as ValidatingAdmissionPolicy).status ?? {};
+  typeChecking?.expressionWarnings?.forEach(({ fieldRef, warning }, index) => {
+    const at = `status.typeChecking.expressionWarnings[${index}]`;
+    if (!warning) problems.required(`${at}.warning`);
+    if (!fieldRef?.trim()) problems.required(`${at}.fieldRef`);
+  });
+  validateConditions(problems, "status.conditions", conditions);
+  return problems.errors;
+}
+
 export const validatingPolicyRules: Rules = {
   allowUnconditionalUpdate: false,
   setDefaults: setPolicyDefaults,
   ...ownStatus(),
   validate: validateValidating,
+  validateStatusUpdate,
   columns: [
     nameColumn,
     column(

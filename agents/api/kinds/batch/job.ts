@@ -1,10 +1,10 @@
 /**
  * Defaults and validation of Job.
- * Source: pkg/registry/batch/job/strategy.go, ValidateJobSpec (v1.36).
+ * Source: pkg/registry/batch/job/strategy.go, ValidateJobSpec (v1.37).
  */
 import { isConditionTrue } from "../../conditions.ts";
-import type { KubeObject } from "../../meta.ts";
-import { checkLabelValue } from "../../names.ts";
+import type { KubeObject, LabelSelector } from "../../meta.ts";
+import { checkDns1123Label, checkLabelValue } from "../../names.ts";
 import { validateLabelSelector } from "../../object_meta.ts";
 import type { FieldError, RuleContext, Rules } from "../../resource.ts";
 import { matchesLabelSelector } from "../../selector.ts";
@@ -85,7 +85,7 @@ function prepareForCreate(draft: KubeObject, context: RuleContext): void {
 
 function validateCreate(draft: KubeObject): FieldError[] {
   const problems = new Problems();
-  validateKeptLabels(problems, draft as Job, draft as Job);
+  validateGeneratedSelector(problems, draft as Job);
   return [...problems.errors, ...validate(draft)];
 }
 
@@ -93,12 +93,12 @@ function validate(draft: KubeObject): FieldError[] {
   const problems = new Problems();
   const { spec } = draft as Job;
   validateJobSpec(problems, "spec", spec);
+  validateHostNames(problems, draft as Job);
   const before = problems.errors.length;
   if (spec.selector === undefined) problems.required("spec.selector");
   else validateLabelSelector(problems, "spec.selector", spec.selector);
   // With a malformed selector, further comparisons are skipped.
   if (spec.selector !== undefined && problems.errors.length > before) return problems.errors;
-  validateOwnSelector(problems, draft as Job);
   const labels = spec.template?.metadata?.labels;
   if (spec.selector === undefined || !matchesLabelSelector(spec.selector, labels ?? {})) {
     problems.invalid(
@@ -110,32 +110,39 @@ function validate(draft: KubeObject): FieldError[] {
   return problems.errors;
 }
 
-/** A selector that the server generated must match the pod template. */
-function validateOwnSelector(problems: Problems, { metadata, spec }: Job): void {
-  if (spec.manualSelector || spec.selector === undefined) return;
-  if (matchesLabelSelector(spec.selector, generatedLabels(metadata))) return;
-  problems.invalid("spec.selector", spec.selector, "`selector` not auto-generated");
+/** The host name of an indexed pod is the job's name with the index. */
+function validateHostNames(problems: Problems, { metadata: { name }, spec }: Job): void {
+  const { completionMode, completions = 0 } = spec;
+  if (completionMode !== "Indexed" || completions <= 0) return;
+  const longest = `${name}-${completions - 1}`;
+  if (checkDns1123Label(longest).length === 0) return;
+  const detail = `will not able to create pod with invalid DNS label: ${longest}`;
+  problems.invalid("metadata.name", name, detail);
 }
 
 function generatedLabels({ uid = "", name = "" }: Job["metadata"]): Record<string, string> {
   return { [UID_LABEL]: uid, [NAME_LABEL]: name, "controller-uid": uid, "job-name": name };
 }
 
-/**
- * A job must have the labels that the server generates. Those with a prefix can be missing if
- * the job never had them. Source: validateGeneratedSelector (v1.36).
- */
-function validateKeptLabels(problems: Problems, { metadata, spec }: Job, old: Job): void {
+/** A new job must have the labels that the server generates, and its selector must match them. */
+function validateGeneratedSelector(problems: Problems, { metadata, spec }: Job): void {
   if (spec.manualSelector || spec.selector === undefined) return;
   const labels = spec.template?.metadata?.labels ?? {};
-  const before = old.spec.template?.metadata?.labels ?? {};
-  const hadPrefixed = UID_LABEL in before && NAME_LABEL in before;
-  for (const [key, value] of Object.entries(generatedLabels(metadata))) {
-    if (labels[key] === value || (key.includes("/") && !hadPrefixed)) continue;
+  const generated = generatedLabels(metadata);
+  for (const [key, value] of Object.entries(generated)) {
+    if (labels[key] === value) continue;
     const path = `spec.template.metadata.labels[${key}]`;
     if (labels[key] === undefined) problems.required(path, `must be '${value}'`);
     else problems.invalid(path, labels, `must be '${value}'`);
   }
+  if (!isWellFormed(spec.selector) || matchesLabelSelector(spec.selector, generated)) return;
+  problems.invalid("spec.selector", spec.selector, "`selector` not auto-generated");
+}
+
+function isWellFormed(selector: LabelSelector): boolean {
+  const problems = new Problems();
+  validateLabelSelector(problems, "", selector);
+  return problems.errors.length === 0;
 }
 
 const FIXED = [
@@ -151,7 +158,6 @@ function validateUpdate(draft: KubeObject, old: KubeObject): FieldError[] {
   const problems = new Problems();
   const now = (draft as Job).spec;
   const before = (old as Job).spec;
-  validateKeptLabels(problems, draft as Job, old as Job);
   const { completions, parallelism } = now;
   if (now.completionMode !== "Indexed") {
     problems.immutable("spec.completions", completions, before.completions);

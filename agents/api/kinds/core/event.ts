@@ -180,11 +180,12 @@ const selectableFields: NonNullable<Rules["selectableFields"]> = {
 };
 
 /**
- * Also by the names of events.k8s.io/v1.
+ * The selectors of events.k8s.io/v1 have only the names of that version.
  * Source: pkg/apis/events/v1/conversion.go.
  */
 const newSelectableFields: Rules["selectableFields"] = {
-  ...selectableFields,
+  reason: selectableFields.reason,
+  type: selectableFields.type,
   ...Object.fromEntries(
     Object.entries(selectableFields)
       .filter(([name]) => name.startsWith("involvedObject."))

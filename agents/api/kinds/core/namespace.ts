@@ -3,7 +3,7 @@
  * Source: pkg/registry/core/namespace/strategy.go (v1.36).
  */
 import type { KubeObject } from "../../meta.ts";
-import type { Rules } from "../../resource.ts";
+import type { FieldError, Rules } from "../../resource.ts";
 import type { Namespace } from "../../schema/generated/core_v1.ts";
 import { checkLabelValue } from "../../names.ts";
 import { validateFinalizer } from "../../object_meta.ts";
@@ -48,6 +48,19 @@ function validate(draft: KubeObject) {
   return problems.errors;
 }
 
+/** The phase shows whether the namespace is being deleted. */
+function validateStatusUpdate({ metadata, status }: KubeObject): FieldError[] {
+  const problems = new Problems();
+  const isDeleted = metadata.deletionTimestamp !== undefined;
+  const phase = isDeleted ? "Terminating" : "Active";
+  if (status?.phase !== phase) {
+    const state = isDeleted ? "not empty" : "empty";
+    const detail = `may only be '${phase}' if \`deletionTimestamp\` is ${state}`;
+    problems.invalid("status.Phase", status?.phase, detail);
+  }
+  return problems.errors;
+}
+
 export const namespaceRules: Rules = {
   statusMetadata: CLIENT_METADATA,
   returnDeletedObject: true,
@@ -63,6 +76,7 @@ export const namespaceRules: Rules = {
     draft.status = { ...draft.status, phase: "Terminating" };
   },
   validate,
+  validateStatusUpdate,
   validateName: "dns1123Label",
   generationFields: [],
   selectableFields: { "status.phase": (object) => object.status?.phase ?? "" },

@@ -21,6 +21,12 @@ function taintOf({ spec }: KubeObject): Partial<DeviceTaint> {
   return spec?.taint ?? {};
 }
 
+/** A new rule has its time already when mutating webhooks get it. */
+function setDefaults({ metadata, spec }: KubeObject): void {
+  const isNew = metadata.resourceVersion === undefined && metadata.creationTimestamp !== undefined;
+  if (isNew && spec?.taint !== undefined) spec.taint.timeAdded ||= metadata.creationTimestamp;
+}
+
 /** Tolerations count from when the taint got its effect. */
 function stampTaint(draft: KubeObject, old: KubeObject | null, { nowMillis }: RuleContext): void {
   const taint = taintOf(draft);
@@ -42,7 +48,9 @@ function validate(draft: KubeObject): FieldError[] {
 }
 
 export const taintRuleRules: Rules = {
+  allowUnconditionalUpdate: false,
   returnDeletedObject: true,
+  setDefaults,
   prepareForCreate: (draft, context) => {
     draft.status = {};
     stampTaint(draft, null, context);

@@ -15,6 +15,7 @@ import type {
 } from "../../schema/generated/core_v1.ts";
 import { Problems } from "../problems.ts";
 import { validateClaimStatuses } from "./validate_devices.ts";
+import { validateResourceHealth } from "./validate_health.ts";
 import { validateAnnotationsKept } from "./validate_update.ts";
 
 /** An update through the status subresource. */
@@ -56,7 +57,9 @@ export function validatePodStatusUpdate(pod: Pod, old: Pod): FieldError[] {
   });
   for (const list of STATUS_LISTS) {
     validateRestarts(problems, list, { pod, old });
-    if (status[list] !== before[list]) validateUsers(problems, list, pod);
+    if (status[list] === before[list]) continue;
+    validateUsers(problems, list, pod);
+    validateResourceHealth(problems, list, pod);
   }
   // Values that are shared with the previous version were validated with it.
   if (status.podIPs !== before.podIPs) validateAddresses(problems, "podIPs", status.podIPs);

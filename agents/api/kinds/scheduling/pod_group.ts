@@ -51,22 +51,21 @@ export function validateGroupFields(problems: Problems, at: string, spec: GroupF
   }
 }
 
-/** Only the size of a gang can change. */
+/** Only the size of a gang can change. The caller compares the disruption modes. */
 export function validateGroupChange(
   problems: Problems,
   at: string,
   now: GroupFields = {},
   before: GroupFields = {},
 ): void {
-  if (!(now.schedulingPolicy?.gang && before.schedulingPolicy?.gang)) {
-    problems.immutable(`${at}.schedulingPolicy`, now.schedulingPolicy, before.schedulingPolicy);
+  const { basic, gang } = now.schedulingPolicy ?? {};
+  problems.immutable(`${at}.schedulingPolicy.basic`, basic, before.schedulingPolicy?.basic);
+  if (!gang !== !before.schedulingPolicy?.gang) {
+    const detail = `field cannot be ${gang ? "set once created" : "cleared once set"}`;
+    problems.invalid(`${at}.schedulingPolicy.gang`, gang ?? null, detail);
   }
   for (const field of ["schedulingConstraints", "priorityClassName", "priority"] as const) {
     problems.immutable(`${at}.${field}`, now[field], before[field]);
-  }
-  // Groups of v1alpha2 have no default.
-  if (!now.disruptionMode?.all !== !before.disruptionMode?.all) {
-    problems.invalid(`${at}.disruptionMode`, now.disruptionMode, "field is immutable");
   }
 }
 
@@ -137,6 +136,10 @@ function validateUpdate(draft: KubeObject, old: KubeObject): FieldError[] {
   const problems = new Problems();
   problems.immutable("spec.workloadRef", draft.spec?.workloadRef, old.spec?.workloadRef);
   validateGroupChange(problems, "spec", draft.spec, old.spec);
+  // Groups of v1alpha2 have no default.
+  if (!draft.spec?.disruptionMode?.all !== !old.spec?.disruptionMode?.all) {
+    problems.invalid("spec.disruptionMode", draft.spec?.disruptionMode, "field is immutable");
+  }
   return problems.errors;
 }
 
@@ -161,6 +164,7 @@ function stateCell({ status }: KubeObject): string {
 
 export const podGroupRules: Rules = {
   ...ownStatus(),
+  allowUnconditionalUpdate: false,
   generationFields: [],
   setDefaults: (draft) => {
     (draft.spec ??= {}).disruptionMode ??= { single: {} };

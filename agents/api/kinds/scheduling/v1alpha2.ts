@@ -119,6 +119,7 @@ function withOlderPaths(errors: readonly FieldError[] = []): FieldError[] {
 function converting(rules: Rules, { toStored }: StoredAs): Rules {
   return {
     ...rules,
+    allowUnconditionalUpdate: true,
     setDefaults: undefined,
     validate: (draft) => withOlderPaths(rules.validate?.(toStored(draft))),
     validateUpdate: (draft, old) =>

@@ -5,7 +5,7 @@
 import type { KubeObject } from "../../meta.ts";
 import { checkDns1123Label, checkDns1123Subdomain, checkPathSegment } from "../../names.ts";
 import type { FieldError, Rules } from "../../resource.ts";
-import type { Workload } from "../../schema/generated/scheduling_v1beta1.ts";
+import type { PodGroupTemplate, Workload } from "../../schema/generated/scheduling_v1beta1.ts";
 import { ageColumn, nameColumn } from "../columns.ts";
 import { tooMany } from "../devices/requests.ts";
 import { Problems } from "../problems.ts";
@@ -40,6 +40,17 @@ function validate(draft: KubeObject): FieldError[] {
   return problems.errors;
 }
 
+/** Unlike a group, a template has no default mode, so the mode can't be added later. */
+function validateTemplateChange(
+  problems: Problems,
+  at: string,
+  now: PodGroupTemplate,
+  before: PodGroupTemplate,
+): void {
+  validateGroupChange(problems, at, now, before);
+  problems.immutable(`${at}.disruptionMode`, now.disruptionMode, before.disruptionMode);
+}
+
 function validateUpdate(draft: KubeObject, old: KubeObject): FieldError[] {
   const problems = new Problems();
   problems.immutable("spec.controllerRef", draft.spec?.controllerRef, old.spec?.controllerRef);
@@ -49,7 +60,7 @@ function validateUpdate(draft: KubeObject, old: KubeObject): FieldError[] {
   templates.forEach((template, index) => {
     const same = before.find(({ name }) => name === template.name);
     if (same === undefined) problems.forbidden(`${path}[${index}]`, "item may not be added");
-    else validateGroupChange(problems, `${path}[${index}]`, template, same);
+    else validateTemplateChange(problems, `${path}[${index}]`, template, same);
   });
   if (before.some((one) => !templates.some(({ name }) => name === one.name))) {
     problems.forbidden(path, "item may not be removed");
@@ -58,6 +69,7 @@ function validateUpdate(draft: KubeObject, old: KubeObject): FieldError[] {
 }
 
 export const workloadRules: Rules = {
+  allowUnconditionalUpdate: false,
   generationFields: [],
   validate,
   validateUpdate,

@@ -196,6 +196,7 @@ function validateNode(draft: KubeObject): FieldError[] {
 export const csiNodeRules: Rules = {
   allowUnconditionalUpdate: false,
   returnDeletedObject: true,
+  ...ownStatus(),
   validate: validateNode,
   validateUpdate: (draft, old) => {
     const problems = new Problems();

@@ -4,6 +4,7 @@
  */
 import type { KubeObject } from "../../meta.ts";
 import { checkQualifiedName } from "../../names.ts";
+import { newestClass } from "../../newest_class.ts";
 import type { FieldError, Rules } from "../../resource.ts";
 import type { TopologySelectorTerm } from "../../schema/generated/core_v1.ts";
 import type { StorageClass, VolumeAttributesClass } from "../../schema/generated/storage_v1.ts";
@@ -101,12 +102,9 @@ export const storageClassRules: Rules = {
     return problems.errors;
   },
   generationFields: [],
+  defaultOf: (classes) => newestClass(classes.filter(isDefaultClass)),
   columns: [
-    {
-      ...nameColumn,
-      cell: (object) =>
-        `${object.metadata.name ?? ""}${isDefaultClass(object) ? " (default)" : ""}`,
-    },
+    nameColumn,
     column("Provisioner", "Provisioner of its volumes.", (item) => item.provisioner ?? ""),
     column(
       "ReclaimPolicy",

@@ -225,9 +225,8 @@ Deno.test("StorageClass: defaults, immutable fields and the default class", () =
   assert.deepEqual(updateProblems(row, draft, object), [
     'provisioner: Invalid value: "other": field is immutable',
   ]);
-  object.metadata.annotations = { "storageclass.kubernetes.io/is-default-class": "true" };
   assert.deepEqual(cells(row, object).slice(0, 5), [
-    "x (default)",
+    "x",
     "csi.example.com",
     "Delete",
     "Immediate",

@@ -3,6 +3,8 @@
  * Source: the registries' strategies (v1.36).
  */
 import { canonicalQuantity, compareQuantities } from "../../quantity.ts";
+import { reviews } from "../../resources.ts";
+import type { ValidatingWebhookConfiguration } from "../../schema/generated/admissionregistration_v1.ts";
 import type { Node, ResourceQuota } from "../../schema/generated/core_v1.ts";
 import { blockWarnings } from "./addresses.ts";
 import { labelMapWarnings } from "./node_labels.ts";
@@ -64,8 +66,28 @@ export const resourceSliceWarnings: Warnings = ({ spec }) => {
   ];
 };
 
-export const webhookConfigurationWarnings: Warnings = ({ metadata }) =>
-  !metadata.name?.endsWith(STATIC_SUFFIX) ? [] : [
+export const webhookConfigurationWarnings: Warnings = (object) => {
+  const warnings = excludedRuleWarnings(object as ValidatingWebhookConfiguration);
+  if (!object.metadata.name?.endsWith(STATIC_SUFFIX)) return warnings;
+  return [
     `metadata.name: names ending with "${STATIC_SUFFIX}" are reserved for static manifest-based ` +
     "configurations and cannot be managed via the API",
+    ...warnings,
   ];
+};
+
+/** Webhooks are never called for reviews. A rule with a wildcard is not meant for them. */
+function excludedRuleWarnings({ webhooks = [] }: ValidatingWebhookConfiguration): string[] {
+  return webhooks.flatMap(({ rules = [] }, hook) =>
+    rules.flatMap(({ apiGroups = [], resources = [] }, index) => {
+      if (apiGroups.includes("*") || resources.includes("*")) return [];
+      const named = reviews.filter(({ group, plural }) =>
+        apiGroups.includes(group) && resources.includes(plural)
+      );
+      return named.map(({ group, plural }) =>
+        `webhooks[${hook}].rules[${index}]: ${plural}.${group} is excluded from admission ` +
+        "webhooks; this rule will have no effect"
+      );
+    })
+  );
+}

@@ -1,6 +1,6 @@
 /**
- * PURE. Warnings about formats in the schemas of a CustomResourceDefinition that validate nothing.
- * Source: apiextensions-apiserver's registry/customresourcedefinition/strategy.go (v1.36).
+ * PURE. Warnings about formats and sets in a CustomResourceDefinition that have no effect.
+ * Source: apiextensions-apiserver's registry/customresourcedefinition/strategy.go (v1.37).
  */
 import type { KubeObject } from "../../meta.ts";
 import { isKnownFormat } from "../../schema/formats.ts";
@@ -12,30 +12,38 @@ import { nestedParts } from "../extensions/nested_schema.ts";
 import { schemaIn } from "../extensions/schema_lists.ts";
 import type { Warnings } from "./contract.ts";
 
-/** An update only warns of formats that it adds. */
+/** An update only gets the warnings that it adds. */
 export const definitionWarnings: Warnings = (object, old) => {
-  const formats = unknownFormatsOf(object);
-  if (old !== null && formats.size > 0) {
-    for (const format of unknownFormatsOf(old)) formats.delete(format);
-  }
-  return [...formats].map((format) => `unrecognized format ${JSON.stringify(format)}`);
+  const warnings = warningsOf(object);
+  const isAllNew = old === null || warnings.size === 0;
+  return [...isAllNew ? warnings : warnings.difference(warningsOf(old))];
 };
 
-function unknownFormatsOf(object: KubeObject): Set<string> {
-  const formats = new Set<string>();
+function warningsOf(object: KubeObject): Set<string> {
+  const warnings = new Set<string>();
   for (const { schema } of (object as CustomResourceDefinition).spec?.versions ?? []) {
-    collectUnknown(schema?.openAPIV3Schema, formats);
+    collect(schema?.openAPIV3Schema, warnings);
   }
-  return formats;
+  return warnings;
 }
 
-function collectUnknown(schema: JSONSchemaProps | undefined, formats: Set<string>): void {
+function collect(schema: JSONSchemaProps | undefined, warnings: Set<string>): void {
   if (schema === undefined) return;
-  if (schema.format && !fitsType(schema.format, schema.type)) formats.add(schema.format);
-  collectUnknown(schemaIn(schema.items), formats);
-  for (const [, part] of nestedParts(schema, "")) collectUnknown(part, formats);
-  for (const part of Object.values(schema.properties ?? {})) collectUnknown(part, formats);
-  collectUnknown(schemaIn(schema.additionalProperties), formats);
+  if (schema.format && !fitsType(schema.format, schema.type)) {
+    warnings.add(`unrecognized format ${JSON.stringify(schema.format)}`);
+  }
+  const items = schemaIn(schema.items);
+  const hasCompoundItems = items?.type === "object" || items?.type === "array";
+  if (hasCompoundItems && schema["x-kubernetes-list-type"] === "set") {
+    warnings.add(
+      `x-kubernetes-list-type: set for items of type "${items.type}" is not supported by ` +
+        "server-side apply or CEL validation rules",
+    );
+  }
+  collect(items, warnings);
+  for (const [, part] of nestedParts(schema, "")) collect(part, warnings);
+  for (const part of Object.values(schema.properties ?? {})) collect(part, warnings);
+  collect(schemaIn(schema.additionalProperties), warnings);
 }
 
 function fitsType(format: string, type = "string"): boolean {

@@ -159,3 +159,26 @@ Deno.test("definitions: formats that don't fit their types, unless the old one h
   ]);
   assert.deepEqual(about(resource, next, definition(old)), ['unrecognized format "url"']);
 });
+
+Deno.test("definitions: sets of objects or lists", () => {
+  const setOf = (type: string) => {
+    const set = { type: "array", "x-kubernetes-list-type": "set", items: { type } };
+    const openAPIV3Schema = { type: "object", properties: { set } };
+    const definition = { spec: { versions: [{ schema: { openAPIV3Schema } }] } };
+    return about("apiextensions.k8s.io/customresourcedefinitions", definition);
+  };
+  assert.deepEqual(setOf("string"), []);
+  assert.match(setOf("object").join(), /^x-kubernetes-list-type: set for items of type "object"/);
+});
+
+Deno.test("webhooks: rules that name a review, unless they have a wildcard", () => {
+  const rules = [
+    { apiGroups: ["*"], resources: ["tokenreviews"] },
+    { apiGroups: ["", "authentication.k8s.io"], resources: ["pods", "tokenreviews"] },
+  ];
+  const resource = "admissionregistration.k8s.io/mutatingwebhookconfigurations";
+  assert.deepEqual(about(resource, { webhooks: [{ rules }] }), [
+    "webhooks[0].rules[1]: tokenreviews.authentication.k8s.io is excluded from admission " +
+    "webhooks; this rule will have no effect",
+  ]);
+});

@@ -10,7 +10,7 @@ CertificateSigningRequestList kind: metadata 1 meta.v1.ListMeta ?
  items 2 []CertificateSigningRequest !
 CertificateSigningRequestSpec: request 1 bytes !; signerName 7 string !
  expirationSeconds 8 int32 * ?
- usages 5 []string ? list=atomic enum=any|cert sign|client auth|code signing|content commitment|crl sign|data encipherment|decipher only|digital signature|email protection|encipher only|ipsec end system|ipsec tunnel|ipsec user|key agreement|key encipherment|microsoft sgc|netscape sgc|ocsp signing|s/mime|server auth|signing|timestamping
+ usages 5 []string ? list=atomic enum=any|cert\\u0020sign|client\\u0020auth|code\\u0020signing|content\\u0020commitment|crl\\u0020sign|data\\u0020encipherment|decipher\\u0020only|digital\\u0020signature|email\\u0020protection|encipher\\u0020only|ipsec\\u0020end\\u0020system|ipsec\\u0020tunnel|ipsec\\u0020user|key\\u0020agreement|key\\u0020encipherment|microsoft\\u0020sgc|netscape\\u0020sgc|ocsp\\u0020signing|s/mime|server\\u0020auth|signing|timestamping
  username 2 string ?; uid 3 string ?; groups 4 []string ? list=atomic; extra 6 {}ExtraValue ?
 CertificateSigningRequestStatus: conditions 1 []CertificateSigningRequestCondition ? list=map keys=type
  certificate 2 bytes ?

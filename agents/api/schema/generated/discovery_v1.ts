@@ -10,7 +10,7 @@ EndpointConditions: ready 1 bool * ?; serving 2 bool * ?; terminating 3 bool * ?
 EndpointHints: forZones 1 []ForZone ? list=atomic; forNodes 2 []ForNode ? list=atomic
 EndpointPort atomic: name 1 string * ?; protocol 2 string * ? enum=SCTP|TCP|UDP; port 3 int32 * ?
  appProtocol 4 string * ?
-EndpointSlice kind: metadata 1 meta.v1.ObjectMeta ?; addressType 4 string !
+EndpointSlice kind: metadata 1 meta.v1.ObjectMeta ?; addressType 4 string ! enum=FQDN|IPv4|IPv6
  endpoints 2 []Endpoint list=atomic; ports 3 []EndpointPort list=atomic
 EndpointSliceList kind: metadata 1 meta.v1.ListMeta ?; items 2 []EndpointSlice !
 ForNode: name 1 string !
@@ -28,7 +28,7 @@ export interface EndpointPort {
   name?: string; protocol?: "SCTP" | "TCP" | "UDP"; port?: number; appProtocol?: string
 }
 export interface EndpointSlice extends KubeObject {
-  addressType: string; endpoints?: Endpoint[] | null; ports?: EndpointPort[] | null
+  addressType: "FQDN" | "IPv4" | "IPv6"; endpoints?: Endpoint[] | null; ports?: EndpointPort[] | null
 }
 export interface ForNode { name: string }
 export interface ForZone { name: string }

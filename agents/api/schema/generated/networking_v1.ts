@@ -3,7 +3,8 @@ import type { Condition, KubeObject, LabelSelector } from "../../meta.ts";
 import type * as core_v1 from "./core_v1.ts";
 
 export const networking_v1 = `
-HTTPIngressPath: path 1 string ?; pathType 3 string ! *; backend 2 IngressBackend !
+HTTPIngressPath: path 1 string ?; pathType 3 string ! * enum=Exact|ImplementationSpecific|Prefix
+ backend 2 IngressBackend !
 HTTPIngressRuleValue: paths 1 []HTTPIngressPath ! list=atomic
 IPAddress kind: metadata 1 meta.v1.ObjectMeta ?; spec 2 IPAddressSpec ! ?
 IPAddressList kind: metadata 1 meta.v1.ListMeta ?; items 2 []IPAddress !
@@ -52,7 +53,9 @@ ServiceCIDRSpec: cidrs 1 []string ? list=atomic
 ServiceCIDRStatus: conditions 1 []meta.v1.Condition ? patch=merge merge=type list=map keys=type
 `;
 
-export interface HTTPIngressPath { path?: string; pathType: string; backend: IngressBackend }
+export interface HTTPIngressPath {
+  path?: string; pathType: "Exact" | "ImplementationSpecific" | "Prefix"; backend: IngressBackend
+}
 export interface HTTPIngressRuleValue { paths: HTTPIngressPath[] }
 export interface IPAddress extends KubeObject { spec: IPAddressSpec }
 export interface IPAddressSpec { parentRef?: ParentReference }

@@ -53,9 +53,9 @@ DeviceRequestAllocationResult: request 1 string !; driver 2 string !; pool 3 str
  skipNodeOperations 11 []string ? list=set enum=*|NodePrepareResources|NodeUnprepareResources
 DeviceSelector: cel 1 CELDeviceSelector * ?
 DeviceSubRequest: name 1 string !; deviceClassName 2 string !
- selectors 3 []DeviceSelector ? list=atomic; allocationMode 4 string ?; count 5 int64 ?
- tolerations 6 []DeviceToleration ? list=atomic; capacity 7 CapacityRequirements * ?
- derivedAttributes 8 []DeviceDerivedAttribute ? list=atomic
+ selectors 3 []DeviceSelector ? list=atomic; allocationMode 4 string ? enum=All|ExactCount
+ count 5 int64 ?; tolerations 6 []DeviceToleration ? list=atomic
+ capacity 7 CapacityRequirements * ?; derivedAttributes 8 []DeviceDerivedAttribute ? list=atomic
 DeviceTaint: key 1 string !; value 2 string ?; effect 3 string ! enum=NoExecute|NoSchedule|None
  timeAdded 4 Time * ?
 DeviceTaintRule kind: metadata 1 meta.v1.ObjectMeta ?; spec 2 DeviceTaintRuleSpec !
@@ -67,7 +67,7 @@ DeviceTaintSelector: driver 2 string * ?; pool 3 string * ?; device 4 string * ?
 DeviceToleration: key 1 string ?; operator 2 string ? enum=Equal|Exists default="Equal"
  value 3 string ?; effect 4 string ? enum=NoExecute|NoSchedule|None; tolerationSeconds 5 int64 * ?
 ExactDeviceRequest: deviceClassName 1 string !; selectors 2 []DeviceSelector ? list=atomic
- allocationMode 3 string ?; count 4 int64 ?; adminAccess 5 bool * ?
+ allocationMode 3 string ? enum=All|ExactCount; count 4 int64 ?; adminAccess 5 bool * ?
  tolerations 6 []DeviceToleration ? list=atomic; capacity 7 CapacityRequirements * ?
  derivedAttributes 8 []DeviceDerivedAttribute ? list=atomic
 NetworkDeviceData: interfaceName 1 string ?; ips 2 []string ? list=atomic
@@ -167,9 +167,9 @@ export interface DeviceRequestAllocationResult {
 }
 export interface DeviceSelector { cel?: CELDeviceSelector }
 export interface DeviceSubRequest {
-  name: string; deviceClassName: string; selectors?: DeviceSelector[]; allocationMode?: string
-  count?: number; tolerations?: DeviceToleration[]; capacity?: CapacityRequirements
-  derivedAttributes?: DeviceDerivedAttribute[]
+  name: string; deviceClassName: string; selectors?: DeviceSelector[]
+  allocationMode?: "All" | "ExactCount"; count?: number; tolerations?: DeviceToleration[]
+  capacity?: CapacityRequirements; derivedAttributes?: DeviceDerivedAttribute[]
 }
 export interface DeviceTaint {
   key: string; value?: string; effect: "NoExecute" | "NoSchedule" | "None"; timeAdded?: string
@@ -185,9 +185,9 @@ export interface DeviceToleration {
   effect?: "NoExecute" | "NoSchedule" | "None"; tolerationSeconds?: number
 }
 export interface ExactDeviceRequest {
-  deviceClassName: string; selectors?: DeviceSelector[]; allocationMode?: string; count?: number
-  adminAccess?: boolean; tolerations?: DeviceToleration[]; capacity?: CapacityRequirements
-  derivedAttributes?: DeviceDerivedAttribute[]
+  deviceClassName: string; selectors?: DeviceSelector[]; allocationMode?: "All" | "ExactCount"
+  count?: number; adminAccess?: boolean; tolerations?: DeviceToleration[]
+  capacity?: CapacityRequirements; derivedAttributes?: DeviceDerivedAttribute[]
 }
 export interface NetworkDeviceData {
   interfaceName?: string; ips?: string[]; hardwareAddress?: string

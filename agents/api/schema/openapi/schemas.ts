@@ -3,6 +3,7 @@
  * explain` reads, has descriptions written for Balsa.
  * Source: kube-openapi's generators.
  */
+import type { Resource } from "../../resource.ts";
 import { describeField, describeType } from "../descriptions/descriptions.ts";
 import { type Field, groupTypes, mustTypeInfo, type TypeInfo } from "../fields.ts";
 
@@ -53,9 +54,15 @@ function specialSchema(kind: keyof typeof SPECIAL_NAMES, dialect: Dialect): Sche
 /**
  * Schemas of the types and of all that they refer to.
  * @param roots full names of tabled types.
+ * @param rows the resources that the document describes.
  * @returns by full name, in alphabetical order.
  */
-export function collectSchemas(roots: Iterable<string>, dialect: Dialect): Record<string, Schema> {
+export function collectSchemas(
+  roots: Iterable<string>,
+  rows: readonly Resource[],
+  dialect: Dialect,
+): Record<string, Schema> {
+  const groups = groupsOf(rows);
   const found = new Map<string, Schema>();
   const waiting = [...roots];
   while (waiting.length > 0) {
@@ -67,7 +74,7 @@ export function collectSchemas(roots: Iterable<string>, dialect: Dialect): Recor
       continue;
     }
     const type = mustTypeInfo(name);
-    found.set(name, typeSchema(type, dialect));
+    found.set(name, typeSchema(type, dialect, groups));
     for (const field of type.byName.values()) {
       const target = targetOf(field);
       if (target !== "") waiting.push(target);
@@ -84,7 +91,7 @@ function targetOf(field: Field): string {
     : "";
 }
 
-function typeSchema(type: TypeInfo, dialect: Dialect): Schema {
+function typeSchema(type: TypeInfo, dialect: Dialect, groups: Groups): Schema {
   const properties: Record<string, Schema> = {};
   const required: string[] = [];
   for (const [name, field] of [...type.byName].sort(([a], [b]) => a < b ? -1 : 1)) {
@@ -100,36 +107,27 @@ function typeSchema(type: TypeInfo, dialect: Dialect): Schema {
     ...(Object.keys(properties).length > 0 ? { properties } : {}),
     ...(required.length > 0 ? { required } : {}),
     ...(type.atomic ? { "x-kubernetes-map-type": "atomic" } : {}),
-    ...(type.isKind ? { "x-kubernetes-group-version-kind": kindsOf(type) } : {}),
+    ...(type.isKind ? { "x-kubernetes-group-version-kind": kindsOf(type, groups) } : {}),
   };
 }
 
-const GROUP_NAMES: Readonly<Record<string, string>> = {
-  core: "",
-  admissionregistration: "admissionregistration.k8s.io",
-  apiextensions: "apiextensions.k8s.io",
-  apiregistration: "apiregistration.k8s.io",
-  authentication: "authentication.k8s.io",
-  authorization: "authorization.k8s.io",
-  certificates: "certificates.k8s.io",
-  coordination: "coordination.k8s.io",
-  discovery: "discovery.k8s.io",
-  events: "events.k8s.io",
-  flowcontrol: "flowcontrol.apiserver.k8s.io",
-  networking: "networking.k8s.io",
-  node: "node.k8s.io",
-  rbac: "rbac.authorization.k8s.io",
-  resource: "resource.k8s.io",
-  scheduling: "scheduling.k8s.io",
-  storage: "storage.k8s.io",
-  meta: "",
-};
+/** API groups by the package of their types, such as `io.k8s.api.rbac.v1`. */
+type Groups = ReadonlyMap<string, string>;
 
-function kindsOf(type: TypeInfo): Schema[] {
-  const match = /\.(\w+)\.(v\w+)\.\w+$/.exec(type.fullName);
-  if (match === null) return [];
-  const group = GROUP_NAMES[match[1]] ?? match[1];
-  return [{ group, kind: type.name, version: match[2] }];
+function packageOf(typeName: string): string {
+  return typeName.slice(0, typeName.lastIndexOf("."));
+}
+
+function groupsOf(rows: readonly Resource[]): Groups {
+  const served = rows.flatMap((row) => [row, ...row.subresources]);
+  return new Map(served.map(({ typeName, group }) => [packageOf(typeName), group]));
+}
+
+function kindsOf({ fullName, name: kind }: TypeInfo, groups: Groups): Schema[] {
+  const home = packageOf(fullName);
+  // The kinds that other groups refer to are those of core and meta, which have no group.
+  const group = groups.get(home) ?? "";
+  return [{ group, kind, version: home.slice(home.lastIndexOf(".") + 1) }];
 }
 
 function fieldSchema(field: Field, dialect: Dialect): Schema {

@@ -2,7 +2,7 @@
  * Tests that the default policy equals upstream's, object by object, and that a cluster of an
  * earlier release is updated to it without losing users' changes.
  *
- * `testdata/upstream_policy.txt` has a digest of each object of Kubernetes 1.36. To recreate it:
+ * `testdata/upstream_policy.txt` has a digest of each object of Kubernetes 1.37. To recreate it:
  * UPSTREAM_POLICY=DIRECTORY deno test -A THIS_FILE, with upstream's
  * plugin/pkg/auth/authorizer/rbac/bootstrappolicy/testdata as the directory.
  */
@@ -32,22 +32,17 @@ function sorted(value: unknown): unknown {
 /** PodGroups are served here; upstream adds their rules with the feature GenericWorkload. */
 const isOfPodGroups = ({ apiGroups }: PolicyRule) => `${apiGroups}` === "scheduling.k8s.io";
 
-/**
- * Roles, bindings and rules that 1.37 adds, and those of GenericWorkload. The
- * digests don't have them; `default_roles_test.ts` checks them.
- */
+/** Roles, bindings and rules that 1.37 adds to 1.36, and those of GenericWorkload. */
 const ADDED_NAMES = /trust-?bundle|podcertificate|storage-version-migrator|podgroup-protection/;
 const isAdded = ({ resources, verbs }: PolicyRule) =>
-  `${verbs} ${resources}` === "get leases" ||
+  `${verbs} ${resources}` === "get,list,watch leases" ||
   /^(clustertrustbundles|podcertificaterequests|devicetaintrules)/.test(`${resources}`);
 
 function lineOf({ kind, metadata, ...rest }: ClusterRole): string {
   const { name, namespace = "", labels, annotations } = metadata;
   const { rules, aggregationRule, roleRef, subjects } = rest;
   // The rules of an aggregated role come from other roles of this list.
-  const own = aggregationRule
-    ? null
-    : (rules ?? []).filter((rule) => !isOfPodGroups(rule) && !isAdded(rule));
+  const own = aggregationRule ? null : (rules ?? []).filter((rule) => !isOfPodGroups(rule));
   const facts = sorted({ labels, annotations, aggregationRule, rules: own, roleRef, subjects });
   const digest = createHash("sha256").update(JSON.stringify(facts)).digest("hex").slice(0, 16);
   return `${kind} ${namespace}/${name} ${digest}`;
@@ -75,7 +70,7 @@ Deno.test("bootstrap policy: all default roles and bindings equal upstream's, an
     ...parseBindings(NAMESPACE_BINDINGS) as ClusterRole[],
   ];
   const fromUpstream = ours.filter(({ metadata }) => !metadata.name!.startsWith("balsa:"));
-  const digested = fromUpstream.filter(({ metadata }) => !ADDED_NAMES.test(metadata.name!));
+  const digested = fromUpstream.filter(({ metadata }) => !metadata.name!.includes("podgroup"));
   assert.deepEqual(digested.map(lineOf).sort(), upstream);
   assert.deepEqual(
     ours.filter((one) => !fromUpstream.includes(one)).map(({ metadata }) => metadata.name),

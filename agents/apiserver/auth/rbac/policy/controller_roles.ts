@@ -76,14 +76,12 @@ system:controller:endpointslice-controller
  get,list,watch core nodes,pods,services
  update core services/finalizers
  create,delete,get,list,update,watch discovery.k8s.io endpointslices
- create discovery.k8s.io endpointslices/restricted
  create,patch,update core,events.k8s.io events
 system:controller:endpointslicemirroring-controller
  get,list,watch core endpoints,services
  update core services/finalizers
  update core endpoints/finalizers
  create,delete,get,list,update,watch discovery.k8s.io endpointslices
- create discovery.k8s.io endpointslices/restricted
  create,patch,update core,events.k8s.io events
 system:controller:ephemeral-volume-controller
  get,list,watch core pods
@@ -129,8 +127,8 @@ system:controller:node-controller
  patch,update core nodes/status
  patch,update core pods/status
  delete,get,list,watch core pods
+ get,list,watch coordination.k8s.io leases
  create,patch,update core,events.k8s.io events
- get coordination.k8s.io leases
 system:controller:persistent-volume-binder
  create,delete,get,list,update,watch core persistentvolumes
  update core persistentvolumes/status
@@ -221,7 +219,7 @@ system:controller:statefulset-controller
  update core pods/finalizers
  create,patch,update core,events.k8s.io events
 system:controller:storage-version-migrator-controller
- create,list,patch * *
+ list,patch * *
  get apiextensions.k8s.io customresourcedefinitions
  patch apiextensions.k8s.io customresourcedefinitions/status
  update storagemigration.k8s.io storageversionmigrations/status
