@@ -14,7 +14,7 @@ import { parseArgs } from "node:util";
 import type { Peers } from "./peer.ts";
 import { newTally, play, type Selection, type Tally } from "./play.ts";
 import { type ClusterOptions, joinClusters, startClusters } from "./servers.ts";
-import { SHORT_SUITES, SUITES } from "./suites.ts";
+import { SHORT_SUITES, SUITES, SUITES_OF_1_34 } from "./suites.ts";
 
 const DAY_MINUTES = 24 * 60;
 
@@ -48,7 +48,7 @@ export function report({ compared, equal, known, faults, unplayed, repeated }: T
 }
 
 export interface PlayedPart {
-  /** Default: those of a short run, or all with `isAll`. */
+  /** Default: those of a short run, or all with `isAll`; with 1.34, those of CI. */
   readonly suites?: readonly string[];
   readonly selection?: Selection;
   readonly seed?: number;
@@ -65,7 +65,8 @@ export interface PlayedPart {
 /** Plays suites one after the other. */
 export async function playSuites(peers: Peers, part: PlayedPart): Promise<Tally> {
   const { isAll = false, selection = {}, seed = 1 } = part;
-  const { suites = isAll ? Object.keys(SUITES) : SHORT_SUITES } = part;
+  const usual = isAll ? Object.keys(SUITES) : SHORT_SUITES;
+  const { suites = peers.kubernetes.isEarlier ? SUITES_OF_1_34 : usual } = part;
   const { parallel = 3, minutes = DAY_MINUTES, recording, isStrict, repeats } = part;
   const tally = newTally();
   const endMillis = performance.now() + minutes * 60_000;

@@ -55,6 +55,9 @@ export const SUITES: Readonly<Record<string, Suite>> = {
   manifests: () => Promise.resolve(manifestCases()),
 };
 
+/** The suites whose differences between 1.34 and 1.37 are in `known_1_34.ts`. */
+export const SUITES_OF_1_34: readonly string[] = ["requests", "formats", "lives"];
+
 /** Suites of a short run. */
 export const SHORT_SUITES: readonly string[] = [
   ...["requests", "formats", "lives", "applies", "nulls", "mixed", "mixed-updates"],

@@ -4,7 +4,6 @@ import { playSuites, report } from "../../compare/main.ts";
 import { startClusters } from "../../compare/servers.ts";
 import { systemTest } from "../../system/tools.ts";
 
-const SUITES = ["requests", "formats", "lives"];
 /** Controllers of both clusters write at other moments, so a case can differ by chance. */
 const REPEATS = 2;
 
@@ -14,7 +13,7 @@ systemTest(
   async () => {
     const clusters = await startClusters();
     try {
-      const tally = await playSuites(clusters.peers, { suites: SUITES, repeats: REPEATS });
+      const tally = await playSuites(clusters.peers, { repeats: REPEATS });
       assert.ok(tally.faults.size === 0, report(tally));
       assert.ok(tally.compared > 3_000, `only ${tally.compared} responses were compared`);
       console.log(`${tally.compared} responses; repeated: ${tally.repeated.join(", ") || "none"}`);
