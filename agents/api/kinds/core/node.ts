@@ -117,10 +117,8 @@ function validateUpdate(draft: KubeObject, old: KubeObject): FieldError[] {
     );
   }
   if (before.providerID && now.providerID !== before.providerID) {
-    problems.forbidden(
-      "spec.providerID",
-      'node updates may not change providerID except from "" to valid',
-    );
+    const detail = `field cannot be ${now.providerID ? "modified" : "cleared"} once set`;
+    problems.invalid("spec.providerID", null, detail);
   }
   if ((now.externalID ?? "") !== (before.externalID ?? "")) {
     problems.forbidden("spec.externalID", "may not be updated");

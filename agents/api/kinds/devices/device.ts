@@ -195,11 +195,11 @@ function validateRange(problems: Problems, at: string, { most, usual, validRange
   };
   const isMore = (a: Amount, b: Amount) => compareQuantities(a, b) > 0;
   refuse(isMore(min, most), "min", min, `min is larger than capacity value: ${most}`);
-  refuse(isMore(min, usual), "min", usual, `default is less than min: ${min}`);
+  refuse(isMore(min, usual), "default", usual, `default is less than min: ${min}`);
   if (max !== undefined) {
     refuse(isMore(min, max), "max", min, `min is larger than max: ${max}`);
     refuse(isMore(max, most), "max", max, `max is larger than capacity value: ${most}`);
-    refuse(isMore(usual, max), "max", usual, `default is more than max: ${max}`);
+    refuse(isMore(usual, max), "default", usual, `default is more than max: ${max}`);
   }
   if (step === undefined) return;
   // A step of zero or less must not be used as a divisor.

@@ -94,7 +94,7 @@ export function validatePodSecurity(problems: Problems, path: string, spec: PodS
   }
   if (spec.shareProcessNamespace && spec.hostPID) {
     const detail = "ShareProcessNamespace and HostPID cannot both be enabled";
-    problems.invalid(`${at}.shareProcessNamespace`, true, detail);
+    problems.invalid(`${path}.shareProcessNamespace`, true, detail);
   }
   const { fsGroupChangePolicy, seLinuxChangePolicy } = security;
   if (fsGroupChangePolicy !== undefined) {

@@ -24,13 +24,9 @@ export function reviewProblems(kind: string, review: KubeObject): FieldError[] {
     problems.push({ type: "invalid", path, value, detail });
   const { resourceAttributes: resource, nonResourceAttributes: path, user, groups } = review.spec ??
     {};
-  if (resource && path) {
-    const detail = "cannot be specified in combination with resourceAttributes";
-    invalid("spec.nonResourceAttributes", path, detail);
-  }
-  if (!resource && !path) {
+  if (!resource === !path) {
     const detail = "exactly one of nonResourceAttributes or resourceAttributes must be specified";
-    invalid("spec.resourceAttributes", null, detail);
+    invalid("spec", path ?? null, detail);
   }
   if (kind !== "SelfSubjectAccessReview" && !user && !(groups?.length > 0)) {
     invalid("spec.user", user ?? "", "at least one of user or group must be specified");
