@@ -13,32 +13,12 @@ export interface Known {
   readonly holds?: (theirs: Json, ours: Json) => boolean;
 }
 
-/** Whether the texts of both sides are the same once the pattern is replaced on both. */
-const sameBut = (pattern: RegExp, by = "") => (theirs: Json, ours: Json): boolean => {
-  const texts = [theirs, ours].map((one) => JSON.stringify(one ?? null).replace(pattern, by));
-  return texts[0] === texts[1];
-};
-
-/** The same for lists of causes, each of which counts once. */
+/** Checks that two sets of causes are the same once the pattern is replaced in both. */
 const sameCausesBut = (pattern: RegExp, by: string) => (theirs: Json, ours: Json): boolean => {
   const lists = [theirs, ours].map((one) => {
     const texts = [one ?? []].flat().map((item) => String(item).replace(pattern, by));
     return JSON.stringify([...new Set(texts)].sort());
   });
-  return lists[0] === lists[1];
-};
-
-/**
- * Whether one side's list is the other's without the items that match.
- * @param ignored a part of the items
- */
-const sameWithout = (pattern: RegExp, ignored = /$^/) => (theirs: Json, ours: Json): boolean => {
-  const lists = [theirs, ours].map((one) =>
-    JSON.stringify(
-      [one ?? []].flat().filter((item) => !pattern.test(String(item)))
-        .map((item) => String(item).replace(ignored, "")),
-    )
-  );
   return lists[0] === lists[1];
 };
 
@@ -142,10 +122,6 @@ const CHOSEN: readonly Known[] = [
     step: /custom resource: apply metadata by scale$/,
   },
   {
-    reason: "in 1.34, DeviceTaintRules have no status subresource",
-    step: /devicetaintrules: .* by status$/,
-  },
-  {
     reason: "descriptions of columns are shorter",
     path: /columnDefinitions\[\d+\]\.description$/,
   },
@@ -197,11 +173,6 @@ const CIRCUMSTANCES: readonly Known[] = [
   {
     reason: "`balsa up` also serves metrics and shows its components as pods",
     step: /^(requests cluster: kubectl (top|describe node|api-versions)|manifests scaling: )/,
-  },
-  {
-    reason: "programs built from OpenShift's sources have a role for /.well-known",
-    step: /kubectl auth can-i --list/,
-    holds: sameWithout(/^\[\/\.well-known(\/\*)?\]/),
   },
   {
     reason: "a controller or the clock of one cluster was ahead",

@@ -1,6 +1,6 @@
 /**
- * Responses of the packaged Kubernetes 1.34 that 1.37 has changed, in the suites that CI runs. Each
- * row names the values of both releases, so that any other response of Balsa is a fault.
+ * Responses of the packaged Kubernetes 1.34 that 1.37 has changed, in the suites that CI runs. A row
+ * is as narrow as the change, so that any other response of Balsa is a fault.
  */
 import { isDeepStrictEqual } from "node:util";
 import type { Known } from "./known.ts";
@@ -66,5 +66,66 @@ export const SINCE_1_34: readonly Known[] = [
     step: /csidrivers/,
     path: /spec\.preventPodSchedulingIfMissing$/,
     holds: changed(undefined, false),
+  },
+  {
+    reason: "1.37 responds with BadRequest to an impersonation without a user",
+    step: /^requests access: (briefly GET pods|POST \S+selfsubjectreviews)/,
+    holds: (theirs, ours) =>
+      /without impersonating a user/.test(String(theirs)) ||
+      theirs === undefined && ours === "BadRequest",
+  },
+  {
+    reason: "1.37 allows any procMount in the baseline with hostUsers: false",
+    step: /^requests pod security: .*"procMount":"Unmasked".*"hostUsers":false/,
+  },
+  {
+    reason: "1.37 checks the range of an integer in a custom resource also without a format",
+    step: /^requests custom resources/,
+    path: /^causes$/,
+    holds: gained(/^(<nil>|status) FieldValueInvalid$/),
+  },
+  {
+    reason: "1.37 warns of unknown formats in a schema",
+    step: /^requests .*customresourcedefinitions/,
+    path: /^warnings$/,
+    holds: gained(/unrecognized format/),
+  },
+  {
+    reason: "1.37 warns of sets of objects in a schema",
+    step: /^requests .*customresourcedefinitions/,
+    path: /^warnings$/,
+    holds: gained(/x-kubernetes-list-type: set for items/),
+  },
+  {
+    reason: "1.37 is another version",
+    step: /GET \/version$/,
+    path: /^body\./,
+  },
+  {
+    reason: "1.37 has other columns for ServiceAccounts and CustomResourceDefinitions",
+    step: /^lives (serviceaccounts|\S+customresourcedefinitions): table$/,
+    path: /^body\.(columns|rows\[0\])$/,
+  },
+  {
+    reason: "1.37 counts the generations of autoscalers",
+    step: /horizontalpodautoscalers|autoscal/,
+    path: /metadata\.generation$/,
+    holds: (theirs, ours) => theirs === undefined && ours >= 1,
+  },
+  {
+    reason: "1.37 gives CSINodes and DeviceTaintRules a status",
+    step: /csinodes|devicetaintrules/,
+    path: /\.status$/,
+    holds: (theirs) => theirs === undefined,
+  },
+  {
+    reason: "1.37 has the subresource status for CSINodes and DeviceTaintRules",
+    step: /^lives \S+(csinodes|devicetaintrules): (.* by status$|(get|replace) status)/,
+  },
+  {
+    reason: "1.37 has a default for preventPodSchedulingIfMissing, and the condition Unused",
+    step: /^outgoing (admission of kinds|objects for CSI.*: bound claim)/,
+    path: /(f:preventPodSchedulingIfMissing|^status\.conditions)$/,
+    holds: (theirs) => theirs === undefined,
   },
 ];

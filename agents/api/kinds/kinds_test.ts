@@ -289,7 +289,7 @@ Deno.test("metadata: validated in the same way for all kinds", () => {
     [{ annotations: { a: "x".repeat(300_000) } }, "Too long: may not be more than 262144 bytes"],
     [
       { ownerReferences: [{ apiVersion: "v1", kind: "Pod", name: "p", uid: "" }] },
-      'metadata.ownerReferences[0].uid: Required value: must not be empty',
+      "metadata.ownerReferences[0].uid: Required value: must not be empty",
     ],
     [{ name: "Upper" }, "a lowercase RFC 1123 subdomain must consist of"],
   ];

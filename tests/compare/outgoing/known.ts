@@ -64,11 +64,4 @@ export const OF_OUTGOING: readonly Known[] = [
     path: /\.items\[0\]\.(kind$|apiVersion$|requestObject|responseStatus\.(status|details)$)/,
     holds: (theirs, ours) => isAbsent(theirs) || isAbsent(ours),
   },
-  {
-    reason: "1.34 lacks these fields and the condition Unused",
-    step:
-      /^outgoing (admission of kinds|metrics adapter: condition|objects for CSI.*: bound claim)/,
-    path: /(f:preventPodSchedulingIfMissing|^observedGeneration|^status\.conditions)$/,
-    holds: onlyOurs,
-  },
 ];
