@@ -79,7 +79,9 @@ storageversionmigrations.storagemigration.k8s.io: version
 `;
 
 Deno.test("all kinds: create, update and delete strategies match upstream's registry", () => {
-  const ours = new Map(resources.map(({ group, plural, rules }) => {
+  // 1.37 no longer has v1alpha2, which keeps the strategies of 1.36.
+  const current = resources.filter(({ version }) => version !== "v1alpha2");
+  const ours = new Map(current.map(({ group, plural, rules }) => {
     const words = [
       rules.allowCreateOnUpdate === true ? "create" : "",
       rules.allowUnconditionalUpdate === false ? "version" : "",

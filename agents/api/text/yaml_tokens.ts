@@ -36,8 +36,11 @@ class GoLexer extends Lexer {}
 
 /** Beyond this a reader that calls itself runs out of stack. */
 const MAX_DEPTH = 500;
-/** The parser's stack also has the document, and the scalar that it reads. */
-const MAX_STACK = MAX_DEPTH + 2;
+
+/** The parser's stack also has the document, and can end with a scalar. */
+function depthOf({ stack }: Parser): number {
+  return stack.length - (CST.isCollection(stack.at(-1)) ? 1 : 2);
+}
 
 /**
  * @param lines gets the offset of each line
@@ -48,7 +51,7 @@ export function* yamlTokens(text: string, lines: LineCounter): Generator<CST.Tok
   lines.addNewLine(0);
   for (const lexeme of new GoLexer().lex(text)) {
     yield* parser.next(lexeme);
-    if (parser.stack.length > MAX_STACK) throw new RangeError("exceeded max depth");
+    if (depthOf(parser) > MAX_DEPTH) throw new RangeError("exceeded max depth");
   }
   yield* parser.end();
 }

@@ -40,20 +40,15 @@ Deno.test("job: gets a generated selector and is valid", () => {
   assert.deepEqual(problemsOf(jobs, job), []);
 });
 
-Deno.test("job: an update must keep the generated labels of the PodTemplate", () => {
-  const job = created(jobs, { template: once });
+Deno.test("job: the labels of an idle job's template only have to match its selector", () => {
+  const job = created(jobs, { template: once, suspend: true });
   const changed = structuredClone(job);
+  changed.spec.template.metadata = { labels: job.spec.selector.matchLabels };
+  assert.deepEqual(jobs.rules.validateUpdate?.(changed, job), []);
+  assert.deepEqual(jobs.rules.validate?.(changed), []);
   changed.spec.template.metadata = { labels: { "job-name": "other" } };
-  const label = (key: string) => `spec.template.metadata.labels[${key}]`;
-  const found = (jobs.rules.validateUpdate?.(changed, job) ?? [])
-    .filter(({ path }) => path.includes("labels")).map(({ type, path }) => `${type} ${path}`);
-  assert.deepEqual(found, [
-    `required ${label("batch.kubernetes.io/controller-uid")}`,
-    `required ${label("batch.kubernetes.io/job-name")}`,
-    `required ${label("controller-uid")}`,
-    `invalid ${label("job-name")}`,
-  ]);
-  assert.deepEqual(jobs.rules.validateUpdate?.(job, job), []);
+  const paths = jobs.rules.validate?.(changed).map(({ path }) => path);
+  assert.deepEqual(paths, ["spec.template.metadata.labels"]);
 });
 
 Deno.test("job: labels default to those of the PodTemplate", () => {

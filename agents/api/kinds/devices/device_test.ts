@@ -143,7 +143,7 @@ Deno.test("ResourceClaim: rejects an invalid status", () => {
     [of({ networkData: { ips: ["2001:DB8::1/64"] } }), 'canonical form ("2001:db8::1/64")'],
     [of({ device: "b" }), "status.devices[0]: Invalid value"],
     [of({ data: [] }), "status.devices[0].data: Invalid value"],
-    [of({ conditions: [CONDITION, CONDITION] }), "conditions[1].type: Duplicate value"],
+    [of({ conditions: [CONDITION, CONDITION] }), "conditions[1]: Duplicate value"],
     [of({ conditions: [{ ...CONDITION, status: "Yes" }] }), "conditions[0].status: Unsupported"],
     [{ devices: [RESULT] }, "must be an allocated device in the claim"],
   ];

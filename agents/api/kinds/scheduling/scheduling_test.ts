@@ -67,7 +67,10 @@ Deno.test("PodGroup: only the size of a gang can change, and the table shows the
   const whole = prepared(row, { spec: { ...gang, disruptionMode: { all: {} } } });
   assert.match(updateProblems(row, whole, group)[0], /^spec.disruptionMode: .*is immutable/);
   draft.spec.schedulingPolicy = { basic: {} };
-  assert.match(updateProblems(row, draft, group)[0], /^spec.schedulingPolicy: .*is immutable/);
+  assert.match(
+    updateProblems(row, draft, group)[0],
+    /^spec.schedulingPolicy.basic: .*is immutable/,
+  );
   const kept = structuredClone(group);
   kept.spec.schedulingConstraints = { topology: [{ key: "rack" }] };
   assert.match(updateProblems(row, kept, group)[0], /^spec.schedulingConstraints: .*is immutable/);
@@ -79,7 +82,7 @@ Deno.test("PodGroup: only the size of a gang can change, and the table shows the
   const untimed = { ...group, status: { conditions: [condition, condition] } };
   assert.deepEqual(worded(row.rules.validateStatusUpdate?.(untimed, group)), [
     "status.conditions[0].lastTransitionTime: Required value",
-    'status.conditions[1].type: Duplicate value: "PodGroupInitiallyScheduled"',
+    'status.conditions[1]: Duplicate value: "PodGroupInitiallyScheduled"',
     "status.conditions[1].lastTransitionTime: Required value",
   ]);
 });
@@ -147,4 +150,12 @@ Deno.test("pod: schedulingGroup needs a valid name", () => {
   const at = "spec.schedulingGroup.podGroupName";
   assert.match(problems(rows.pods, pod({}))[0], new RegExp(`^${at}: Invalid value`));
   assert.match(problems(rows.pods, pod({ podGroupName: "A b" }))[0], new RegExp(`^${at}: Invalid`));
+});
+
+Deno.test("Workload: a template can't get a disruption mode later", () => {
+  const withTemplate = (more: object) =>
+    prepared(rows.workloads, { spec: { podGroupTemplates: [{ name: "t", ...gang, ...more }] } });
+  const changed = withTemplate({ disruptionMode: { single: {} } });
+  const [problem] = updateProblems(rows.workloads, changed, withTemplate({}));
+  assert.match(problem, /^spec.podGroupTemplates\[0\].disruptionMode: .*is immutable/);
 });

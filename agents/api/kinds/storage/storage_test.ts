@@ -307,7 +307,7 @@ Deno.test("StorageVersionMigration: resource is required and immutable, and a fi
     [at("x"), jobs, "status.resourceVersion: Invalid value"],
     [at("5", "Succeeded", "Failed"), at("5"), "status.conditions: Invalid value"],
     [at("5", "Running"), at("5", "Failed"), "status.conditions: Invalid value"],
-    [at("5", "Running", "Running"), jobs, "status.conditions[1].type: Duplicate value"],
+    [at("5", "Running", "Running"), jobs, "status.conditions[1]: Duplicate value"],
   ];
   for (const [now, before, problem] of changes) {
     const found = worded(kind.rules.validateStatusUpdate?.(now, before));
