@@ -252,7 +252,7 @@ function claimFor({ name, uid, template }: PodRow, { row }: ExtendedClaim): Reso
   const owner = { apiVersion: "v1", kind: "Pod", name, uid, controller: true };
   const requests = row.requests.map(({ name: request, alternatives: [{ className, count }] }) => ({
     name: request,
-    exactly: { deviceClassName: className, allocationMode: "ExactCount", count },
+    exactly: { deviceClassName: className, allocationMode: "ExactCount" as const, count },
   }));
   return {
     apiVersion: "resource.k8s.io/v1",

@@ -1,6 +1,6 @@
 /**
  * Defaults and validation of ResourceClaim, ResourceClaimTemplate and DeviceClass.
- * Source: pkg/apis/resource/validation, pkg/apis/resource/v1/defaults.go (v1.36).
+ * Source: pkg/apis/resource/validation, pkg/apis/resource/v1/defaults.go (v1.37).
  */
 import type { KubeObject } from "../../meta.ts";
 import {
@@ -17,7 +17,6 @@ import type {
   DeviceConstraint,
   DeviceRequest,
   DeviceSelector,
-  DeviceToleration,
   ExactDeviceRequest,
   ResourceClaim,
   ResourceClaimSpec,
@@ -64,61 +63,69 @@ function validateSelectors(
   });
 }
 
-function validateExact(
-  problems: Problems,
-  at: string,
-  request: Partial<ExactDeviceRequest>,
-): void {
-  const { deviceClassName, selectors = [], allocationMode = "", count = 0 } = request;
+type AnyRequest = Partial<ExactDeviceRequest>;
+
+function validateClassName(problems: Problems, at: string, { deviceClassName }: AnyRequest): void {
   if (!deviceClassName) problems.required(`${at}.deviceClassName`);
   else problems.checkName(`${at}.deviceClassName`, deviceClassName, checkDns1123Subdomain);
-  validateSelectors(problems, `${at}.selectors`, selectors);
-  if (!MODES.includes(allocationMode)) {
-    problems.notSupported(`${at}.allocationMode`, allocationMode, MODES);
-  } else if (allocationMode === "All" && count !== 0) {
+}
+
+/** The rules that upstream declares at single fields. They also apply if a request has both forms. */
+function validateDeclared(problems: Problems, at: string, request: AnyRequest): void {
+  const { selectors = [], allocationMode = "", tolerations = [] } = request;
+  tooMany(problems, `${at}.selectors`, selectors.length, LIST_LIMIT);
+  problems.supported(`${at}.allocationMode`, allocationMode, MODES);
+  if (tooMany(problems, `${at}.tolerations`, tolerations.length, TOLERATIONS_LIMIT)) return;
+  tolerations.forEach(({ key, operator, effect }, index) => {
+    const place = `${at}.tolerations[${index}]`;
+    if (key) problems.checkName(`${place}.key`, key, checkQualifiedName);
+    problems.oneOf(`${place}.operator`, operator, ["Equal", "Exists"]);
+    if (effect) problems.oneOf(`${place}.effect`, effect, ["NoExecute", "NoSchedule", "None"]);
+  });
+}
+
+/** The other rules of `exactly`, and of an item of `firstAvailable`. */
+function validateValues(problems: Problems, at: string, request: AnyRequest): void {
+  const { selectors = [], allocationMode, count = 0, tolerations = [] } = request;
+  if (selectors.length <= LIST_LIMIT) validateSelectors(problems, `${at}.selectors`, selectors);
+  if (allocationMode === "All" && count !== 0) {
     const detail = "must not be specified when allocationMode is 'All'";
     problems.invalid(`${at}.count`, count, detail);
   } else if (allocationMode === "ExactCount" && count <= 0) {
     problems.invalid(`${at}.count`, count, "must be greater than zero");
   }
-  const { tolerations = [] } = request;
-  if (tooMany(problems, `${at}.tolerations`, tolerations.length, TOLERATIONS_LIMIT)) return;
-  tolerations.forEach((toleration, index) =>
-    validateToleration(problems, `${at}.tolerations[${index}]`, toleration)
-  );
-}
-
-function validateToleration(
-  problems: Problems,
-  at: string,
-  { key, operator, value = "", effect }: DeviceToleration,
-): void {
-  if (key) problems.checkName(`${at}.key`, key, checkQualifiedName);
-  if (operator === "Exists") {
-    const detail = "must be empty for operator `Exists`";
-    if (value !== "") problems.invalid(`${at}.value`, value, detail);
-  } else if (operator === "Equal") problems.checkName(`${at}.value`, value, checkLabelValue);
-  else problems.oneOf(`${at}.operator`, operator, ["Equal", "Exists"]);
-  if (effect) problems.oneOf(`${at}.effect`, effect, ["NoExecute", "NoSchedule", "None"]);
+  tolerations.forEach(({ operator, value = "" }, index) => {
+    const place = `${at}.tolerations[${index}].value`;
+    if (operator === "Equal") problems.checkName(place, value, checkLabelValue);
+    else if (operator === "Exists" && value !== "") {
+      problems.invalid(place, value, "must be empty for operator `Exists`");
+    }
+  });
 }
 
 function validateRequest(problems: Problems, at: string, request: DeviceRequest): void {
   const { name = "", exactly, firstAvailable = [] } = request;
   problems.checkName(`${at}.name`, name, checkDns1123Label);
   const detail = "exactly one of `exactly` or `firstAvailable` is required";
+  const hasBoth = exactly !== undefined && firstAvailable.length > 0;
   if (exactly === undefined && firstAvailable.length === 0) problems.required(at, detail);
-  else if (exactly !== undefined && firstAvailable.length > 0) {
-    return problems.invalid(at, null, `${detail}, but multiple fields are set`);
+  if (hasBoth) problems.invalid(at, null, `${detail}, but multiple fields are set`);
+  else if (exactly !== undefined) {
+    validateClassName(problems, `${at}.exactly`, exactly);
+    validateValues(problems, `${at}.exactly`, exactly);
   }
-  if (exactly !== undefined) validateExact(problems, `${at}.exactly`, exactly);
+  if (exactly !== undefined) validateDeclared(problems, `${at}.exactly`, exactly);
   const path = `${at}.firstAvailable`;
   if (tooMany(problems, path, firstAvailable.length, FIRST_AVAILABLE_LIMIT)) return;
   firstAvailable.forEach((part, index) => {
     const place = `${path}[${index}]`;
-    problems.checkName(`${place}.name`, part.name ?? "", checkDns1123Label);
-    validateExact(problems, place, part);
+    validateClassName(problems, place, part);
+    validateDeclared(problems, place, part);
     const isTaken = firstAvailable.slice(0, index).some((other) => other.name === part.name);
     if (isTaken) problems.duplicate(place, part.name);
+    if (hasBoth) return;
+    problems.checkName(`${place}.name`, part.name ?? "", checkDns1123Label);
+    validateValues(problems, place, part);
   });
 }
 

@@ -50,6 +50,19 @@ Deno.test("ResourceClaim: rejects an invalid spec", () => {
   }
 });
 
+Deno.test("ResourceClaim: a request with both forms also gets the errors of single fields", () => {
+  const firstAvailable = [{ name: "-", count: -1, tolerations: [{ effect: "Never" }] }];
+  const requests = [{ name: "r", exactly: { allocationMode: "Some" }, firstAvailable }];
+  const row = rows.resourceClaims;
+  const found = problems(row, prepared(row, { spec: { devices: { requests } } }));
+  assert.deepEqual(found.map((text) => text.split(":")[0].replace("spec.devices.", "")), [
+    "requests[0]",
+    "requests[0].exactly.allocationMode",
+    "requests[0].firstAvailable[0].deviceClassName",
+    "requests[0].firstAvailable[0].tolerations[0].effect",
+  ]);
+});
+
 Deno.test("ResourceClaim: state changes from pending to reserved", () => {
   const row = rows.resourceClaims;
   const object = prepared(row, claim);
