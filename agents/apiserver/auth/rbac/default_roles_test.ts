@@ -134,8 +134,6 @@ Deno.test("default roles: each one allows the verbs of the table and denies all 
     assert.deepEqual(wrong, []);
   }));
 
-const MIGRATOR = "system:controller:storage-version-migrator-controller";
-
 /** Cluster-wide permissions that lead to full access, and all default roles that have them. */
 const CROWN_RIGHTS: readonly (readonly [verb: string, thing: string, holders: string])[] = [
   ["*", "*.*", "cluster-admin"],
@@ -201,9 +199,7 @@ Deno.test("default roles: only the listed ones have permissions that lead to ful
         const user = holderOf(role);
         if (await may(api, { user, thing, verb, namespace: "" })) found.push(role);
       }
-      // The migrator rewrites objects of every resource.
-      const all = verb === "create" ? [MIGRATOR] : [];
-      assert.deepEqual(found.sort(), [...holders.split(" "), ...all].sort(), `${verb} ${thing}`);
+      assert.deepEqual(found.sort(), holders.split(" ").sort(), `${verb} ${thing}`);
     }
   }));
 
