@@ -27,6 +27,14 @@ function gained(pattern: RegExp): Holds {
     isDeepStrictEqual(ours.filter((item) => !pattern.test(item)), theirs);
 }
 
+/** For a step in which several parts have changed. */
+function anyOf(...changes: readonly Holds[]): Holds {
+  return (theirs, ours) => changes.some((holds) => holds(theirs, ours));
+}
+
+/** A rejection has no body to compare with. */
+const hasOnlyOurBody: Holds = (theirs, ours) => theirs === undefined && typeof ours !== "string";
+
 export const SINCE_1_34: readonly Known[] = [
   {
     reason: "1.37 names the index of an owner reference, and requires its fields",
@@ -70,41 +78,34 @@ export const SINCE_1_34: readonly Known[] = [
   {
     reason: "1.37 responds with BadRequest to an impersonation without a user",
     step: /^requests access: (briefly GET pods|POST \S+selfsubjectreviews)/,
+    path: /^(body|reason)$/,
     holds: (theirs, ours) =>
-      /without impersonating a user/.test(String(theirs)) ||
-      theirs === undefined && ours === "BadRequest",
+      ours === undefined
+        ? /without impersonating a user/.test(String(theirs))
+        : theirs === undefined && ours === "BadRequest",
   },
   {
     reason: "1.37 allows any procMount in the baseline with hostUsers: false",
     step: /^requests pod security: .*"procMount":"Unmasked".*"hostUsers":false/,
+    holds: anyOf(changed(403, 201), changed("Forbidden", undefined), changed(undefined, "Pod")),
   },
   {
-    reason: "1.37 checks the range of an integer in a custom resource also without a format",
-    step: /^requests custom resources/,
-    path: /^causes$/,
-    holds: gained(/^(<nil>|status) FieldValueInvalid$/),
-  },
-  {
-    reason: "1.37 warns of unknown formats in a schema",
-    step: /^requests .*customresourcedefinitions/,
-    path: /^warnings$/,
-    holds: gained(/unrecognized format/),
-  },
-  {
-    reason: "1.37 warns of sets of objects in a schema",
-    step: /^requests .*customresourcedefinitions/,
-    path: /^warnings$/,
-    holds: gained(/x-kubernetes-list-type: set for items/),
-  },
-  {
-    reason: "1.37 is another version",
+    reason: "1.37 is another version, and the programs are other builds",
     step: /GET \/version$/,
-    path: /^body\./,
+    path: /^body\.(\w*[mM]inor|git\w+|buildDate|goVersion|compiler|platform)$/,
   },
   {
-    reason: "1.37 has other columns for ServiceAccounts and CustomResourceDefinitions",
-    step: /^lives (serviceaccounts|\S+customresourcedefinitions): table$/,
+    reason: "1.37 no longer has the column Secrets of ServiceAccounts",
+    step: /^lives serviceaccounts: table$/,
     path: /^body\.(columns|rows\[0\])$/,
+    holds: (theirs, ours) => isDeepStrictEqual(theirs.toSpliced(1, 1), ours),
+  },
+  {
+    reason: "1.37 has further columns for CustomResourceDefinitions",
+    step: /^lives \S+customresourcedefinitions: table$/,
+    path: /^body\.(columns|rows\[0\])$/,
+    holds: (theirs: unknown[], ours: unknown[]) =>
+      theirs.every((old) => ours.some((item) => isDeepStrictEqual(item, old))),
   },
   {
     reason: "1.37 counts the generations of autoscalers",
@@ -120,7 +121,17 @@ export const SINCE_1_34: readonly Known[] = [
   },
   {
     reason: "1.37 has the subresource status for CSINodes and DeviceTaintRules",
-    step: /^lives \S+(csinodes|devicetaintrules): (.* by status$|(get|replace) status)/,
+    step: /^lives \S+(csinodes|devicetaintrules): (.* by status|get status)$/,
+    holds: anyOf(changed(404, 200), changed("NotFound", undefined), hasOnlyOurBody),
+  },
+  {
+    reason: "1.37 has that subresource, and requires a resourceVersion in it",
+    step: /^lives \S+(csinodes|devicetaintrules): replace status by nothing$/,
+    holds: anyOf(
+      changed(404, 422),
+      changed("NotFound", "Invalid"),
+      changed([], ["metadata.resourceVersion FieldValueInvalid"]),
+    ),
   },
   {
     reason: "1.37 has a default for preventPodSchedulingIfMissing, and the condition Unused",
