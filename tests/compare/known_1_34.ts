@@ -59,7 +59,7 @@ export const SINCE_1_34: readonly Known[] = [
   },
   {
     reason: "1.37 warns of external addresses",
-    step: /^requests .*"externalIPs":/,
+    step: /^(requests|configured) .*"externalIPs":/,
     path: /^warnings$/,
     holds: gained(/externalIPs is deprecated/),
   },
