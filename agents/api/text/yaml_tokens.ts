@@ -34,11 +34,25 @@ class GoLexer extends Lexer {}
   return step.value;
 };
 
-/** @param lines gets the offset of each line */
+/** Beyond this a reader that calls itself runs out of stack. */
+const MAX_DEPTH = 500;
+
+/** The parser's stack also has the document, and can end with a scalar. */
+function depthOf({ stack }: Parser): number {
+  return stack.length - (CST.isCollection(stack.at(-1)) ? 1 : 2);
+}
+
+/**
+ * @param lines gets the offset of each line
+ * Errors: throws RangeError if lists and maps are nested too deeply.
+ */
 export function* yamlTokens(text: string, lines: LineCounter): Generator<CST.Token> {
   const parser = new Parser(lines.addNewLine);
   lines.addNewLine(0);
-  for (const lexeme of new GoLexer().lex(text)) yield* parser.next(lexeme);
+  for (const lexeme of new GoLexer().lex(text)) {
+    yield* parser.next(lexeme);
+    if (depthOf(parser) > MAX_DEPTH) throw new RangeError("exceeded max depth");
+  }
   yield* parser.end();
 }
 
