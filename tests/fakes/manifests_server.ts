@@ -20,6 +20,10 @@ import { listRecords } from "../../agents/addons/manifests/record_store.ts";
 export class Server {
   readonly files = new Map<string, string>();
   readonly skipped: string[] = [];
+  /** Why paths can't be read. */
+  readonly unreadable = new Map<string, string>();
+  /** The identity of each directory. */
+  readonly directories = new Map([["", "first"]]);
   readonly logged: string[] = [];
   readonly client;
   readonly #api: RealApi;
@@ -44,7 +48,8 @@ export class Server {
       server: this.#name,
       read: () => {
         const texts = [...this.files].filter(([path]) => !this.skipped.includes(path));
-        return Promise.resolve({ ...readingOf(new Map(texts)), skipped: this.skipped });
+        const { directories, skipped, unreadable: problems } = this;
+        return Promise.resolve({ ...readingOf(new Map(texts)), directories, problems, skipped });
       },
     });
   }

@@ -20,6 +20,15 @@ export interface DirectoryReading {
   readonly problems: ReadonlyMap<string, string>;
   /** Paths that a file PATH.skip excludes; absent = none. */
   readonly skipped?: readonly string[];
+  /** As in `Listing`; absent = unknown. */
+  readonly directories?: ReadonlyMap<string, string>;
+}
+
+interface Listing {
+  readonly paths: readonly string[];
+  readonly problems: Map<string, string>;
+  /** By the prefix of its paths, a text that changes if another directory takes its place. */
+  readonly directories: ReadonlyMap<string, string>;
 }
 
 /**
@@ -29,8 +38,9 @@ export interface DirectoryReading {
 export async function listPaths(
   directory: string,
   isIgnored: (name: string) => boolean = isHidden,
-): Promise<{ readonly paths: readonly string[]; readonly problems: Map<string, string> }> {
+): Promise<Listing> {
   const paths: string[] = [];
+  const directories = new Map<string, string>();
   const problems = new Map<string, string>();
   /** @param parents real paths of the parent directories, to detect links in a cycle */
   const collect = async (prefix: string, parents: readonly string[]): Promise<void> => {
@@ -38,11 +48,15 @@ export async function listPaths(
     try {
       const real = await Deno.realPath(subdirectory);
       if (parents.includes(real)) return;
+      // The number of the device is omitted, because it can change at a boot.
+      const { birthtime, ino } = await Deno.stat(real);
+      directories.set(prefix, `${ino} ${birthtime?.getTime()}`);
       for await (const { name } of Deno.readDir(subdirectory)) {
         const path = prefix + name;
         if (isIgnored(name)) continue;
         // It follows links; a broken one is reported as a file.
         const found = await Deno.stat(join(directory, path)).catch(() => null);
+        if (found === null) directories.set(`${path}/`, "broken link");
         if (found?.isDirectory) await collect(`${path}/`, [...parents, real]);
         else paths.push(path);
       }
@@ -51,12 +65,12 @@ export async function listPaths(
     }
   };
   await collect("", []);
-  return { paths, problems };
+  return { paths, problems, directories };
 }
 
 /** An unreadable directory is reported in `problems`, not as a rejection. */
 export async function readManifests(directory: string): Promise<DirectoryReading> {
-  const { paths, problems } = await listPaths(directory);
+  const { directories, paths, problems } = await listPaths(directory);
   const files = new Map<string, DatedText>();
   for (const path of manifestsAmong(paths)) {
     await readDatedText(join(directory, path)).then(
@@ -65,7 +79,7 @@ export async function readManifests(directory: string): Promise<DirectoryReading
     );
   }
   const skipped = paths.flatMap((path) => /^(.+)\.skip$/s.exec(path)?.[1] ?? []);
-  return { files, problems, skipped };
+  return { files, problems, skipped, directories };
 }
 
 /** Whether a file of the directory contains manifests; a file NAME.skip next to it excludes it. */

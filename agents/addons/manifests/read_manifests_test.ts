@@ -38,3 +38,18 @@ Deno.test("a pipe does not block the directory, and links to directories are fol
   await Deno.remove(directory, { recursive: true });
   await Deno.remove(elsewhere, { recursive: true });
 });
+
+Deno.test("a directory keeps its identity until another one or a broken link replaces it", async () => {
+  const directory = await Deno.makeTempDir();
+  const identity = async () => (await readManifests(directory)).directories!.get("apps/");
+  await Deno.mkdir(`${directory}/apps`);
+  const first = await identity();
+  await Deno.writeTextFile(`${directory}/apps/web.yaml`, "a: 1\n");
+  assert.equal(await identity(), first);
+  await Deno.rename(`${directory}/apps`, `${directory}/.moved`);
+  await Deno.symlink(".target", `${directory}/apps`);
+  const broken = await identity();
+  await Deno.mkdir(`${directory}/.target`);
+  assert.equal(new Set([undefined, first, broken, await identity()]).size, 4);
+  await Deno.remove(directory, { recursive: true });
+});

@@ -5,6 +5,7 @@
  * later change of another server.
  */
 import { readOrSetAside, writeDurably } from "../../../store/base/files/durable_file.ts";
+import { equalJson } from "../../api/json_values.ts";
 import { serviceUnavailable } from "../../api/status.ts";
 import type { Log } from "../../machine/log.ts";
 import type { Values } from "./stored_values.ts";
@@ -39,6 +40,8 @@ export interface Notes {
   readonly files: Readonly<Record<string, Version>>;
   /** The records of earlier releases up to this revision no longer date a change. */
   readonly revision: number;
+  /** The identities of the directories that have the files, by their prefixes. */
+  readonly directories?: Readonly<Record<string, string>>;
 }
 
 /** Keeps the notes about one directory in a file. */
@@ -65,13 +68,13 @@ export class Submissions {
 
   /**
    * @param files are written in this order
-   * @param revision the next `revision` of the notes; absent = it stays
+   * @param noted the next values of the other notes; absent ones stay
    * Errors: rejects if the disk or the store fails, or if another server has been faster.
    */
   async submit(
     files: ReadonlyMap<string, OwnFile>,
     stored: Values<Version>,
-    revision?: number,
+    noted: Partial<Omit<Notes, "files">> = {},
   ): Promise<void> {
     const notes = await this.notes();
     const versions = new Map(Object.entries(notes.files));
@@ -82,8 +85,8 @@ export class Submissions {
       const now = Math.max(stored.revision, revisionOf(path)) + 1;
       versions.set(path, { state: file.state, revision: file.revision ?? now });
     }
-    const next = { files: Object.fromEntries(versions), revision: revision ?? notes.revision };
-    if (changed.length > 0 || next.revision !== notes.revision) {
+    const next = { ...notes, ...noted, files: Object.fromEntries(versions) };
+    if (!equalJson(next, notes)) {
       await writeDurably(this.#path, JSON.stringify(next));
       this.#notes = next;
     }

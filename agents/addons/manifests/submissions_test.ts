@@ -56,6 +56,35 @@ apiTest("a file that any server deletes leaves its objects, and is not applied",
   assert.deepEqual(await first.kept(), ["ConfigMap default/app: its file a.yaml was deleted"]);
 });
 
+apiTest("a directory that is mounted late neither deletes nor changes a file", async (api) => {
+  for (const prefix of ["", "apps/"]) {
+    const [late, other] = ["s1", "s2"].map((name) => new Server(api, name));
+    const path = `${prefix}a.yaml`;
+    const mount = () => {
+      late.files.set(path, formatObjects([settings("app")]));
+      late.directories.set(prefix, "mounted");
+    };
+    mount();
+    await late.pass(3);
+    other.files.set(path, formatObjects([settings("app", "2"), settings("added")]));
+    await other.pass(3);
+    late.files.clear();
+    late.directories.set(prefix, "mount point");
+    for (let start = 0; start < 2; start++) {
+      late.restart();
+      await late.pass(3);
+    }
+    assert.deepEqual(await late.kept(), []);
+    assert.match(late.logged.join(), /has replaced the directory that had them/);
+    mount();
+    await late.pass(30);
+    assert.deepEqual([await versionIn(late), await late.names()], ["2", ["added", "app"]]);
+    late.files.clear();
+    await late.pass(3);
+    assert.match((await late.kept()).join(), /a.yaml was deleted/);
+  }
+});
+
 apiTest("a server submits a change again if the store has lost it", async (api) => {
   const [first, second] = ["s1", "s2"].map((name) => new Server(api, name));
   await first.write([settings("app")]);

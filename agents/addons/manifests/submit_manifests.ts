@@ -8,6 +8,7 @@ import { type StoreAccess, Values, writeValue } from "./stored_values.ts";
 import {
   DELETED,
   MANIFEST_NOTES,
+  type Notes,
   type OwnFile,
   SKIPPED,
   Submissions,
@@ -19,6 +20,9 @@ import {
  * every change does, because an object might be on its way into that file.
  */
 export const WRITING = "";
+
+const UNMOUNTED =
+  "it has no manifests, and has replaced the directory that had them, as before a mount";
 
 export interface SubmitDeps extends StoreAccess {
   readonly log: Log;
@@ -47,17 +51,19 @@ export class ManifestSubmitter {
   /** Errors: rejects while the store or the disk fails. */
   async poll(): Promise<void> {
     const { client, clock, read = readManifests, server } = this.#deps;
-    const reading = await read(this.#directory);
+    const notes = await this.#submissions.notes();
+    const reading = withUnmounted(await read(this.#directory), notes);
     await this.#files.update(reading, clock.nowMillis());
     this.#warn(reading);
     const { isBeingWritten } = this.#files;
     if (isBeingWritten) {
       await writeValue(this.#deps, { kind: "manifest", path: WRITING, about: null, content: "" });
     }
-    const notes = await this.#submissions.notes();
     const files = this.#ownFiles(reading, Object.keys(notes.files));
     const isWhole = !isBeingWritten && reading.problems.size === 0;
-    const states = JSON.stringify([isWhole, Array.from(files, ([path, x]) => [path, x.state])]);
+    const directories = noteDirectories(reading, notes);
+    const versions = Array.from(files, ([path, { state }]) => [path, state]);
+    const states = JSON.stringify([isWhole, directories, versions]);
     if (states === this.#submitted) return;
     const earlier = (await listEarlierRecords(client))
       .filter(({ revision }) => revision > notes.revision);
@@ -67,7 +73,8 @@ export class ManifestSubmitter {
       files.set(path, { ...file, revision });
     }
     const stored = await Values.read<Version>(this.#deps, "manifest");
-    await this.#submissions.submit(files, stored, isWhole ? earlier.at(-1)?.revision : undefined);
+    const revision = (isWhole ? earlier.at(-1) : undefined)?.revision ?? notes.revision;
+    await this.#submissions.submit(files, stored, { revision, directories });
     this.#submitted = states;
   }
 
@@ -98,4 +105,30 @@ export class ManifestSubmitter {
     for (const one of warnings) if (!this.#warnings.includes(one)) this.#deps.log("warn", one);
     this.#warnings = warnings;
   }
+}
+
+/**
+ * PURE. The files of an unmounted directory are not deleted, so their return is not a change either.
+ * Otherwise an outdated copy would then replace the cluster's version.
+ */
+function withUnmounted(reading: DirectoryReading, notes: Notes): DirectoryReading {
+  const present = [...reading.files.keys(), ...reading.problems.keys(), ...reading.skipped ?? []];
+  const problems = new Map(reading.problems);
+  for (const [prefix, noted] of Object.entries(notes.directories ?? {})) {
+    const isReplaced = (reading.directories?.get(prefix) ?? noted) !== noted;
+    if (isReplaced && !present.some((one) => one.startsWith(prefix))) {
+      problems.set(prefix, UNMOUNTED);
+    }
+  }
+  return { ...reading, problems };
+}
+
+/** PURE. A directory that can't be read keeps its previous identity. */
+function noteDirectories(reading: DirectoryReading, notes: Notes): Record<string, string> {
+  const paths = [...reading.files.keys()];
+  const used = [...reading.directories ?? []]
+    .filter(([prefix]) => paths.some((path) => path.startsWith(prefix)));
+  const unread = Object.entries(notes.directories ?? {})
+    .filter(([prefix]) => isUnread(prefix, reading));
+  return Object.fromEntries([...used, ...unread]);
 }
