@@ -20,6 +20,8 @@ export interface Version {
   readonly state: string;
   /** The store's revision when a server noticed the change. */
   readonly revision: number;
+  /** Why the objects that have left the file must stay for now; absent = they can be deleted. */
+  readonly hold?: string | undefined;
 }
 
 /** The state of a manifest that was deleted. */
@@ -28,8 +30,7 @@ export const DELETED = "deleted";
 export const SKIPPED = "skipped";
 
 /** A file as the server has it now. */
-export interface OwnFile {
-  readonly state: string;
+export interface OwnFile extends Pick<Version, "hold" | "state"> {
   readonly content: string;
   /** The date of the change, if it was made before this release; absent = now. */
   readonly revision?: number | undefined;
@@ -90,11 +91,17 @@ export class Submissions {
       await writeDurably(this.#path, JSON.stringify(next));
       this.#notes = next;
     }
-    for (const [path, { content }] of files) {
-      const version = versions.get(path)!;
-      if (version.revision <= revisionOf(path)) continue;
+    for (const [path, { content, hold }] of files) {
+      const version = { ...versions.get(path)!, hold };
+      if (!replaces(version, stored.byPath.get(path)?.about)) continue;
       if (await stored.replace(path, version, content)) continue;
       throw serviceUnavailable(`another server has just submitted ${path}`);
     }
   }
+}
+
+/** A server can also change the hold of its own version. */
+function replaces(own: Version, stored: Version | undefined): boolean {
+  if (own.revision !== stored?.revision) return own.revision > (stored?.revision ?? 0);
+  return own.state === stored.state && own.hold !== stored.hold;
 }

@@ -85,6 +85,33 @@ apiTest("a directory that is mounted late neither deletes nor changes a file", a
   }
 });
 
+apiTest("a removed object stays while its server has a file of unknown text", async (api) => {
+  const server = new Server(api, "s1");
+  const text = formatObjects([settings("one"), settings("two")]);
+  server.files.set("b.yaml", text);
+  await server.write([settings("app"), settings("moved")]);
+  await server.write([settings("app")]);
+  server.unreadable.set("c.yaml", "permission denied");
+  await server.pass(30);
+  const reason = "ConfigMap default/moved: s1 can't read all of manifests";
+  assert.deepEqual(await server.kept(), [`${reason}/c.yaml, which might name it`]);
+  server.unreadable.clear();
+  server.files.set("b.yaml", text.slice(0, text.indexOf("two") - 12));
+  await server.pass(30);
+  assert.deepEqual(await server.kept(), [`${reason}/b.yaml, which might name it`]);
+  server.files.set("b.yaml", text);
+  await server.pass(30);
+  assert.deepEqual(await server.names(), ["app", "one", "two"]);
+});
+
+apiTest("a lost server's unreadable file delays only a removal that it has made", async (api) => {
+  const [lost, other] = ["s1", "s2"].map((name) => new Server(api, name));
+  lost.unreadable.set("c.yaml", "permission denied");
+  await lost.write([settings("app"), settings("old")]);
+  await other.write([settings("app")], 30);
+  assert.deepEqual(await other.names(), ["app"]);
+});
+
 apiTest("a server submits a change again if the store has lost it", async (api) => {
   const [first, second] = ["s1", "s2"].map((name) => new Server(api, name));
   await first.write([settings("app")]);

@@ -62,7 +62,7 @@ export class ManifestSubmitter {
     const files = this.#ownFiles(reading, Object.keys(notes.files));
     const isWhole = !isBeingWritten && reading.problems.size === 0;
     const directories = noteDirectories(reading, notes);
-    const versions = Array.from(files, ([path, { state }]) => [path, state]);
+    const versions = Array.from(files, ([path, { hold, state }]) => [path, state, hold]);
     const states = JSON.stringify([isWhole, directories, versions]);
     if (states === this.#submitted) return;
     const earlier = (await listEarlierRecords(client))
@@ -81,14 +81,23 @@ export class ManifestSubmitter {
   /** @param known the paths that the directory has had */
   #ownFiles(reading: DirectoryReading, known: readonly string[]): Map<string, OwnFile> {
     const files = new Map<string, OwnFile>();
+    const hold = this.#findHold(reading);
     for (const [path, { checksum, text }] of this.#files.settled) {
-      files.set(path, { state: checksum, content: text });
+      files.set(path, { state: checksum, content: text, hold });
     }
     for (const path of known) {
       if (reading.files.has(path) || isUnread(path, reading)) continue;
       files.set(path, { state: reading.skipped?.includes(path) ? SKIPPED : DELETED, content: "" });
     }
     return files;
+  }
+
+  /** An object might have moved to a file whose text is unknown. */
+  #findHold({ problems }: DirectoryReading): string | undefined {
+    const [unknown] = [...problems.keys(), ...this.#files.cutOff].sort();
+    if (unknown === undefined) return undefined;
+    const server = this.#deps.server || "the server";
+    return `${server} can't read all of ${join("manifests", unknown)}, which might name it`;
   }
 
   #warn({ problems }: DirectoryReading): void {
