@@ -78,6 +78,25 @@ apiTest(
   },
 );
 
+apiTest("edits after an upgrade count, although another file can't be read", async (api) => {
+  const server = new Server(api);
+  const failed = oldRecord("manifest-a", "a.yaml", "", []);
+  failed.data.problem = "line 1: invalid";
+  await server.client.create(configMaps, failed);
+  await server.client.create(configMaps, oldRecord("manifest-b", "b.yaml", configMap("b"), ["b"]));
+  server.unreadable.set("link.yaml", "no such file");
+  server.files.set("a.yaml", "kind: {\n").set("b.yaml", configMap("b"));
+  await server.pass(3);
+  server.files.set("a.yaml", configMap("a")).set("b.yaml", configMap("other"));
+  await server.pass(3);
+  server.files.set("b.yaml", configMap("b"));
+  await server.pass(3);
+  const records = await listRecords(server.client);
+  for (const [path, text] of server.files) {
+    assert.equal(records.get(path)!.checksum, checksumOf(text));
+  }
+});
+
 apiTest("an interrupted upload deletes nothing, whenever it is resumed", async (api) => {
   const server = new Server(api);
   const text = configMap("one") + configMap("two");

@@ -69,6 +69,10 @@ export class ManifestSubmitter {
       .filter(({ revision }) => revision > notes.revision);
     for (const [path, file] of files) {
       if (!this.#files.settled.has(path)) continue;
+      // Once a file is noted, only an undo can have shown its next text to the earlier release.
+      const noted = notes.files[path]?.revision;
+      const own = earlier.findLast((one) => one.file === path && one.server === server);
+      if (noted !== undefined && (own?.revision ?? 0) <= noted) continue;
       const revision = findEarlierChange(earlier, { file: path, checksum: file.state, server });
       files.set(path, { ...file, revision });
     }
