@@ -124,8 +124,8 @@ export interface Rules {
    * The grace period of a deletion in seconds, given the requested one; absent = immediate removal.
    */
   readonly graceSeconds?: (object: KubeObject, asked?: number) => number;
-  /** @returns why the object of this name can't be deleted, if so */
-  readonly whyUndeletable?: (name: string) => string | undefined;
+  /** @returns why the object can't be deleted, if so */
+  readonly whyUndeletable?: (metadata: ObjectMeta) => string | undefined;
   /** Handling of dependents if a delete request sets no propagation policy. */
   readonly defaultPropagation?: "Background" | "Orphan";
   /** Warning for delete requests without a propagation policy, that dependents are orphaned. */

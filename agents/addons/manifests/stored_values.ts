@@ -72,7 +72,7 @@ export async function listValues<About>(
     const text = new TextDecoder().decode(Uint8Array.fromBase64(data.head));
     const { about, parts, path }: Head<About> = JSON.parse(text);
     const names = [metadata.name!, ...parts];
-    // A user who deletes a part deletes the value.
+    // After an undo, a user can have deleted a part.
     if (!names.every((name) => contents.has(name))) continue;
     const unpack = () => {
       const packed = names.map((name) => Uint8Array.fromBase64(contents.get(name)!));
@@ -177,8 +177,9 @@ function prefixOf(kind: ValueKind): string {
   return `balsa-${kind}-`;
 }
 
+/** By its version, the API server recognises the Secrets that no client may delete. */
 function uidOf(name: string): string {
-  return checksumOf(name).replace(/^(.{8})(.{4})(.{4})(.{4})(.{12}).*/, "$1-$2-$3-$4-$5");
+  return checksumOf(name).replace(/^(.{8})(.{4})(.{3})(.{3})(.{12}).*/, "$1-$2-8$3-8$4-$5");
 }
 
 function formatSecret(

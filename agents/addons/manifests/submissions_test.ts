@@ -161,11 +161,28 @@ apiTest("a client can neither create nor change a stored manifest", async (api) 
   // The rotation of encryption keys makes such an update.
   await client.update(secrets, structuredClone(stored));
   assert.equal((await listValues(client, "manifest")).size, 1);
-  await client.delete(secrets, STORED);
+  await api.server.ownSecrets.write({ put: [], remove: [STORED.name], expected: new Map() });
   await client.create(secrets, structuredClone(withMetadata(stored, { resourceVersion: "" })));
   assert.equal((await listValues(client, "manifest")).size, 0);
   await server.write([settings("app", "2")]);
   assert.equal(await versionIn(server), "2");
+});
+
+apiTest("a client can delete copies of the stored values, but not themselves", async (api) => {
+  const server = new Server(api);
+  const { client } = server;
+  await server.write([settings("app"), job("migrate")]);
+  await client.deleteCollection(jobs, { namespace: "default", propagationPolicy: "Background" });
+  const stored = await client.get(secrets, STORED);
+  const copy = withMetadata(stored, { name: `${STORED.name}-copy`, resourceVersion: "" });
+  await client.create(secrets, structuredClone(copy));
+  await assert.rejects(client.delete(secrets, STORED), /change their files instead/);
+  await client.deleteCollection(secrets, { namespace: "kube-system" });
+  const { items } = await client.list(secrets, { namespace: "kube-system" });
+  assert.deepEqual(items.map(({ type }) => type), ["balsa.dev/manifest", "balsa.dev/record"]);
+  server.restart();
+  await server.pass(3);
+  assert.deepEqual((await client.list(jobs)).items, []);
 });
 
 /** A server with a real directory of charts. */

@@ -2,6 +2,7 @@
  * DELETE of a collection: each selected object by the rules of a single delete. Objects that
  * another client has already deleted are skipped.
  */
+import type { KubeObject } from "../../api/meta.ts";
 import type { CallTarget, DeleteOptions, ListOptions } from "../../api/call.ts";
 import { ApiError } from "../../api/status.ts";
 import { isCached } from "../cache/lookup.ts";
@@ -28,9 +29,7 @@ export async function deleteCollection(
     );
   }
   const found = await listObjects(deps, target, list);
-  const items = found.items.filter(({ outline }) =>
-    isDeletable(target, outline.metadata.name ?? "")
-  );
+  const items = found.items.filter(({ outline }) => isDeletable(target, outline));
   for (let at = 0; at < items.length;) {
     const running: Promise<void>[] = [];
     let bytes = 0;
@@ -50,9 +49,9 @@ export async function deleteCollection(
 }
 
 /** Warns of a protected object, which must not prevent the deletion of the others. */
-function isDeletable({ resource, warnings }: CallTarget, name: string): boolean {
-  const reason = resource.rules.whyUndeletable?.(name);
-  if (reason !== undefined) warnings?.push(`${name}: ${reason}`);
+function isDeletable({ resource, warnings }: CallTarget, { metadata }: KubeObject): boolean {
+  const reason = resource.rules.whyUndeletable?.(metadata);
+  if (reason !== undefined) warnings?.push(`${metadata.name}: ${reason}`);
   return reason === undefined;
 }
 

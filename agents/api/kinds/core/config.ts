@@ -14,6 +14,8 @@ import { Problems } from "../problems.ts";
 
 /** Maximum size of all values of one ConfigMap or Secret together. */
 const MAX_BYTES = 1024 * 1024;
+/** The Secrets that a server writes for itself have UUIDs of version 8, and those of clients 4. */
+const OWN_UID = /^.{8}-.{4}-8/;
 const IMMUTABLE = "field is immutable when `immutable` is set";
 
 function base64Bytes(value: string): number {
@@ -151,6 +153,10 @@ export const secretRules: Rules = {
     validateFrozen(problems, draft, old, "data");
     return problems.errors;
   },
+  whyUndeletable: ({ name = "", namespace, uid = "" }) =>
+    namespace === "kube-system" && name.startsWith("balsa-") && OWN_UID.test(uid)
+      ? "it holds the cluster's manifests or charts; change their files instead"
+      : undefined,
   generationFields: [],
   selectableFields: { type: (secret) => secret.type ?? "" },
   columns: [

@@ -52,7 +52,7 @@ export const priorityClassRules: Rules = {
     problems.immutable("preemptionPolicy", draft.preemptionPolicy, old.preemptionPolicy);
     return problems.errors;
   },
-  whyUndeletable: (name) =>
+  whyUndeletable: ({ name = "" }) =>
     Object.hasOwn(SYSTEM_CLASSES, name)
       ? "this is a system priority class and cannot be deleted"
       : undefined,
