@@ -33,6 +33,7 @@ const OUTDATED = [
   "cluster-id",
   "config",
   "datastore.json",
+  "helm",
   "history",
   "kubeconfig",
   "manifests",

@@ -56,6 +56,7 @@ Deno.test("a restore in place keeps volumes and the replaced files, and is undon
   await refuseUsed(path);
   await Deno.remove(`${path}/history`, { recursive: true });
   await writeTree(path, ["cluster.json", "manifests/later.yaml", "pki/old", "store/log"]);
+  await writeTree(path, ["helm/static/later.tgz"]);
   await assert.rejects(refuseUsed(path), /it has a cluster/);
   await Deno.rename(`${path}/store`, `${path}/store.old`);
   await refuseUsed(path);
@@ -67,7 +68,11 @@ Deno.test("a restore in place keeps volumes and the replaced files, and is undon
   await assert.rejects(restore("pki/new"), /can't restore/);
   assert.deepEqual(await listTree(`${path}/pki`), ["old"]);
   const { replaced } = await restore("pki/new", "store/log");
-  assert.deepEqual(await listTree(replaced!), ["manifests/later.yaml", "pki/old"]);
+  assert.deepEqual(await listTree(replaced!), [
+    "helm/static/later.tgz",
+    "manifests/later.yaml",
+    "pki/old",
+  ]);
   assert.deepEqual(
     (await listTree(path)).filter((name) => !name.startsWith("before-restore")),
     ["cluster.json", "pki/new", "store.old/log", "store/log", "volumes/pvc-1/table"],
