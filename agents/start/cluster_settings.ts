@@ -6,7 +6,12 @@ import { StartupError } from "../machine/startup_error.ts";
 import type { ClusterConfig, Starting } from "./cluster.ts";
 import type { RunningPlane } from "./control_plane.ts";
 import type { Datastore } from "./datastore/datastore.ts";
-import { differingFlags, planSettings, withPodRange } from "./datastore/plan_settings.ts";
+import {
+  differingFlags,
+  planSettings,
+  withoutReplaced,
+  withPodRange,
+} from "./datastore/plan_settings.ts";
 import { readStoredCluster, type StoredCluster } from "./datastore/stored_cluster.ts";
 
 const SYSTEM = { name: "kube-system" };
@@ -14,6 +19,8 @@ const SYSTEM = { name: "kube-system" };
 export interface SettledStart extends Starting {
   /** The cluster before this start; null = it is new. */
   readonly stored: StoredCluster | null;
+  /** True if other servers can join. */
+  readonly isServer: boolean;
 }
 
 /**
@@ -25,8 +32,9 @@ export async function takeSettings(
   { store }: Datastore,
   isServer: boolean,
 ): Promise<SettledStart> {
-  const stored = await readStoredCluster(store);
+  const found = await readStoredCluster(store);
   const given = starting.config.givenFlags;
+  const stored = isServer || found === null ? found : withoutReplaced(found, given);
   const givenFlags = isServer && stored === null ? withPodRange(given) : given;
   const { values } = planSettings(stored, givenFlags);
   const { cloudProvider, clusterCidr, loadBalancerAddresses, ...ofApi } = values;
@@ -37,19 +45,21 @@ export async function takeSettings(
     cloud: { cloudProvider, loadBalancerAddresses },
     settings: { ...starting.config.settings, ...ofApi },
   };
-  return { ...starting, config, stored };
+  return { ...starting, config, stored, isServer };
 }
 
 /** Errors: rejects with StartupError if the cluster has other settings than this start. */
 export async function recordSettings(
-  { config: { givenFlags }, log, parts, stored }: SettledStart,
+  { config: { givenFlags }, isServer, log, parts, stored }: SettledStart,
   plane: RunningPlane,
 ): Promise<void> {
   const client = plane.clientOf("control-plane");
   // An encrypted namespace could not be read before the API server ran.
   const { annotations = {} } = (await client.get(namespaces, SYSTEM)).metadata;
   const before: StoredCluster = stored ?? { uid: undefined, serviceRanges: new Map(), annotations };
-  const { records, values } = planSettings({ ...before, annotations }, givenFlags);
+  const now = { ...before, annotations };
+  const binding = isServer ? now : withoutReplaced(now, givenFlags);
+  const { records, values } = planSettings(binding, givenFlags);
   const differing = differingFlags(values, planSettings(stored, givenFlags).values);
   if (differing.length > 0) {
     throw new StartupError(
@@ -57,7 +67,7 @@ export async function recordSettings(
       "set that flag as on the other servers, if --encryption-provider-config covers namespaces",
     );
   }
-  if (Object.keys(records).length === 0) return;
+  if (Object.entries(records).every(([key, text]) => annotations[key] === text)) return;
   const action = "record the cluster's settings";
   const body = { metadata: { annotations: records } };
   const write = () =>

@@ -74,6 +74,16 @@ export function withPodRange(given: GivenFlags): GivenFlags {
   return new Map(given).set(POD_RANGE, [RECORDED_FLAGS[POD_RANGE][1]]);
 }
 
+/**
+ * The flags of `balsa up` replace the records, because no other server can contradict them. The pod
+ * range stays, because nodes have blocks of it.
+ */
+export function withoutReplaced(cluster: StoredCluster, given: GivenFlags): StoredCluster {
+  const replaced = [...given.keys()].filter((name) => name !== POD_RANGE).map(settingAnnotation);
+  const kept = Object.entries(cluster.annotations).filter(([key]) => !replaced.includes(key));
+  return { ...cluster, annotations: Object.fromEntries(kept) };
+}
+
 /** @returns the flags whose values differ */
 export function differingFlags(one: ClusterSettings, other: ClusterSettings): readonly string[] {
   return flagsOf(RECORDED_FLAGS).filter((flag) => {

@@ -1,6 +1,6 @@
 /** Tests of the settings with which a server of an existing cluster starts. */
 import assert from "node:assert/strict";
-import { type GivenFlags, planSettings, withPodRange } from "./plan_settings.ts";
+import { type GivenFlags, planSettings, withoutReplaced, withPodRange } from "./plan_settings.ts";
 import type { StoredCluster } from "./stored_cluster.ts";
 
 const PODS = "balsa.dev/cluster-cidr";
@@ -35,6 +35,15 @@ Deno.test("a server without flags has the settings of the first one, and no othe
     const contradict = () => planSettings(clusterOf(records), flags({ [name]: other }));
     assert.throws(contradict, RegExp(`this cluster has --${name} `));
   }
+});
+
+Deno.test("a flag of balsa up replaces its record, except that of the pod range", () => {
+  const [ports, provider] = ["balsa.dev/service-node-port-range", "balsa.dev/cloud-provider"];
+  const cluster = clusterOf({ [PODS]: "10.52.0.0/16", [ports]: "80-90", [provider]: "external" });
+  const plan = (given: GivenFlags) => planSettings(withoutReplaced(cluster, given), given);
+  const { records, values } = plan(flags({ "cloud-provider": "none" }));
+  assert.deepEqual([records, values.nodePorts], [{ [provider]: "none" }, [80, 90]]);
+  assert.throws(() => plan(flags({ "cluster-cidr": "10.53.0.0/16" })), /this cluster has/);
 });
 
 Deno.test("a new cluster of servers records its default pod range", () => {
