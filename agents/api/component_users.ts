@@ -6,6 +6,9 @@
  */
 import type { UserInfo } from "./meta.ts";
 
+/** The holder of this Lease in `kube-system` applies the stored manifests. */
+export const MANIFESTS_LEASE = "balsa-manifests";
+
 export interface Component {
   /** Name of the program in a User-Agent, such as `kubelet`. */
   readonly program: string;

@@ -1,4 +1,5 @@
 /** The parts that maintain a server's own objects, once its control plane runs. */
+import { MANIFESTS_LEASE } from "../api/component_users.ts";
 import { writeAtStart } from "../client/write_at_start.ts";
 import type { Starting } from "./cluster.ts";
 import type { RunningPlane } from "./control_plane.ts";
@@ -55,7 +56,7 @@ export async function startOperations(
   serverName: string | null,
 ): Promise<void> {
   parts.push({ name: "submitter", stop: await deployer.submit(serverName ?? "") });
-  const lease = { client: clientOf("manifests"), clock, log, name: "balsa-manifests" };
+  const lease = { client: clientOf("manifests"), clock, log, name: MANIFESTS_LEASE };
   const stop = serverName === null ? deployer.apply() : runWhileLeading(
     { ...lease, identity: serverName, isAlone: datastore.isOnlyServer },
     () => Promise.resolve({ stop: deployer.apply() }),

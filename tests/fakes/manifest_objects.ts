@@ -86,7 +86,7 @@ export function chart(name: string, fields: object = {}): KubeObject {
 export function rejectingPolicy(resources: readonly string[]): readonly KubeObject[] {
   const type = "admissionregistration.k8s.io/v1 ValidatingAdmissionPolicy";
   const rule = {
-    apiGroups: [""],
+    apiGroups: ["*"],
     apiVersions: ["v1"],
     operations: ["CREATE", "UPDATE"],
     resources,

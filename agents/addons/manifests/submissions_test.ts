@@ -14,7 +14,9 @@ import {
   withMetadata,
 } from "../../../tests/fakes/manifest_objects.ts";
 import { Server } from "../../../tests/fakes/manifests_server.ts";
-import { jobs, secrets } from "../../api/resources.ts";
+import { MANIFESTS_LEASE, programUser } from "../../api/component_users.ts";
+import { jobs, leases, secrets } from "../../api/resources.ts";
+import { createInProcessClient } from "../../client/in_process.ts";
 import { extractStoredFiles, listStoredFiles } from "../../operations/stored_files.ts";
 import { STATIC_URL } from "../helm/helm_calls.ts";
 import { StoredCharts } from "../helm/stored_charts.ts";
@@ -135,6 +137,16 @@ apiTest("a policy that rejects ConfigMaps and Secrets does not repeat a Job", as
   await server.client.delete(jobs, target, { propagationPolicy: "Background" });
   await server.pass(60);
   assert.deepEqual([(await server.client.list(jobs)).items, server.logged], [[], []]);
+});
+
+apiTest("no policy keeps a server from the Lease of the manifests", async (api) => {
+  const server = new Server(api);
+  for (const one of rejectingPolicy(["leases"])) await server.create(one);
+  const own = createInProcessClient({ port: api.server.port, user: programUser("manifests") });
+  const lease = (name: string) => ({ metadata: { namespace: "kube-system", name } });
+  await assert.rejects(own.create(leases, lease("other")), /denied/);
+  await assert.rejects(server.client.create(leases, lease(MANIFESTS_LEASE)), /denied/);
+  await own.update(leases, structuredClone(await own.create(leases, lease(MANIFESTS_LEASE))));
 });
 
 apiTest("a file that needs several Secrets is stored whole, and leaves no part", async (api) => {

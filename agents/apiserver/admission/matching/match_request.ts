@@ -2,9 +2,10 @@
  * Checks whether a webhook or a policy applies to a request.
  * Source: apiserver's webhook/predicates and policy/matching (v1.36).
  */
+import { componentOf, MANIFESTS_LEASE } from "../../../api/component_users.ts";
 import type { KubeObject, LabelSelector } from "../../../api/meta.ts";
 import type { Resource } from "../../../api/resource.ts";
-import { namespaces, reviews } from "../../../api/resources.ts";
+import { leases, namespaces, reviews } from "../../../api/resources.ts";
 import {
   fromLabelSelector,
   matchesLabels,
@@ -153,6 +154,11 @@ export function isAdmissionConfiguration({ resource }: AdmissionRequest): boolea
   return resource.group === "admissionregistration.k8s.io";
 }
 
+/** A manifest can correct a failing webhook or policy only while a server has this Lease. */
+function isManifestsLease({ name, resource, user }: AdmissionRequest): boolean {
+  return resource === leases && name === MANIFESTS_LEASE && componentOf(user) !== undefined;
+}
+
 /**
  * The webhooks or policies to match with a request, those of static manifests first. None apply to
  * token and access reviews, on which authentication and authorization depend. Those of the API don't
@@ -164,7 +170,7 @@ export function candidatesFor<T>(
   ofApi: readonly T[],
 ): readonly T[] {
   if (ofFiles.length + ofApi.length === 0) return ofApi;
-  if (reviews.includes(request.resource)) return [];
+  if (reviews.includes(request.resource) || isManifestsLease(request)) return [];
   if (isAdmissionConfiguration(request)) return ofFiles;
   return ofFiles.length === 0 ? ofApi : [...ofFiles, ...ofApi];
 }
