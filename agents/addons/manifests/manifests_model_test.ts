@@ -6,7 +6,7 @@
 import assert from "node:assert/strict";
 import { ADMIN, type RealApi, withApi } from "../../../tests/fakes/api_server.ts";
 import type { KubeObject } from "../../api/meta.ts";
-import { configMaps, secrets } from "../../api/resources.ts";
+import { configMaps } from "../../api/resources.ts";
 import { createInProcessClient } from "../../client/in_process.ts";
 import { SeededRandom } from "../../lab/random.ts";
 import type { DirectoryReading } from "./read_manifests.ts";
@@ -373,7 +373,9 @@ class History {
 async function removeAll(api: RealApi): Promise<void> {
   const client = createInProcessClient({ port: api.server.port, user: ADMIN });
   await client.deleteCollection(configMaps, { namespace: "default" });
-  await client.deleteCollection(secrets, { namespace: "kube-system" });
+  const { ownSecrets } = api.server;
+  const { byName } = await ownSecrets.revisions("balsa-");
+  await ownSecrets.write({ put: [], remove: [...byName.keys()], expected: new Map() });
 }
 
 Deno.test("no sequence of changes to the manifests directory deletes an object that is in a file", () =>
