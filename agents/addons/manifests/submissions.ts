@@ -5,6 +5,7 @@
  * later change of another server.
  */
 import { readOrSetAside, writeDurably } from "../../../store/base/files/durable_file.ts";
+import { equalJson } from "../../api/json_values.ts";
 import { serviceUnavailable } from "../../api/status.ts";
 import type { Log } from "../../machine/log.ts";
 import type { Values } from "./stored_values.ts";
@@ -19,6 +20,8 @@ export interface Version {
   readonly state: string;
   /** The store's revision when a server noticed the change. */
   readonly revision: number;
+  /** Why the objects that have left the file must stay for now; absent = they can be deleted. */
+  readonly hold?: string | undefined;
 }
 
 /** The state of a manifest that was deleted. */
@@ -27,8 +30,7 @@ export const DELETED = "deleted";
 export const SKIPPED = "skipped";
 
 /** A file as the server has it now. */
-export interface OwnFile {
-  readonly state: string;
+export interface OwnFile extends Pick<Version, "hold" | "state"> {
   readonly content: string;
   /** The date of the change, if it was made before this release; absent = now. */
   readonly revision?: number | undefined;
@@ -39,6 +41,8 @@ export interface Notes {
   readonly files: Readonly<Record<string, Version>>;
   /** The records of earlier releases up to this revision no longer date a change. */
   readonly revision: number;
+  /** The identities of the directories that have the files, by their prefixes. */
+  readonly directories?: Readonly<Record<string, string>>;
 }
 
 /** Keeps the notes about one directory in a file. */
@@ -65,13 +69,13 @@ export class Submissions {
 
   /**
    * @param files are written in this order
-   * @param revision the next `revision` of the notes; absent = it stays
+   * @param noted the next values of the other notes; absent ones stay
    * Errors: rejects if the disk or the store fails, or if another server has been faster.
    */
   async submit(
     files: ReadonlyMap<string, OwnFile>,
     stored: Values<Version>,
-    revision?: number,
+    noted: Partial<Omit<Notes, "files">> = {},
   ): Promise<void> {
     const notes = await this.notes();
     const versions = new Map(Object.entries(notes.files));
@@ -82,16 +86,22 @@ export class Submissions {
       const now = Math.max(stored.revision, revisionOf(path)) + 1;
       versions.set(path, { state: file.state, revision: file.revision ?? now });
     }
-    const next = { files: Object.fromEntries(versions), revision: revision ?? notes.revision };
-    if (changed.length > 0 || next.revision !== notes.revision) {
+    const next = { ...notes, ...noted, files: Object.fromEntries(versions) };
+    if (!equalJson(next, notes)) {
       await writeDurably(this.#path, JSON.stringify(next));
       this.#notes = next;
     }
-    for (const [path, { content }] of files) {
-      const version = versions.get(path)!;
-      if (version.revision <= revisionOf(path)) continue;
+    for (const [path, { content, hold }] of files) {
+      const version = { ...versions.get(path)!, hold };
+      if (!replaces(version, stored.byPath.get(path)?.about)) continue;
       if (await stored.replace(path, version, content)) continue;
       throw serviceUnavailable(`another server has just submitted ${path}`);
     }
   }
+}
+
+/** A server can also change the hold of its own version. */
+function replaces(own: Version, stored: Version | undefined): boolean {
+  if (own.revision !== stored?.revision) return own.revision > (stored?.revision ?? 0);
+  return own.state === stored.state && own.hold !== stored.hold;
 }

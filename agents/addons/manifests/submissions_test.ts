@@ -14,7 +14,9 @@ import {
   withMetadata,
 } from "../../../tests/fakes/manifest_objects.ts";
 import { Server } from "../../../tests/fakes/manifests_server.ts";
-import { jobs, secrets } from "../../api/resources.ts";
+import { MANIFESTS_LEASE, programUser } from "../../api/component_users.ts";
+import { jobs, leases, secrets } from "../../api/resources.ts";
+import { createInProcessClient } from "../../client/in_process.ts";
 import { extractStoredFiles, listStoredFiles } from "../../operations/stored_files.ts";
 import { STATIC_URL } from "../helm/helm_calls.ts";
 import { StoredCharts } from "../helm/stored_charts.ts";
@@ -56,6 +58,62 @@ apiTest("a file that any server deletes leaves its objects, and is not applied",
   assert.deepEqual(await first.kept(), ["ConfigMap default/app: its file a.yaml was deleted"]);
 });
 
+apiTest("a directory that is mounted late neither deletes nor changes a file", async (api) => {
+  for (const prefix of ["", "apps/"]) {
+    const [late, other] = ["s1", "s2"].map((name) => new Server(api, name));
+    const path = `${prefix}a.yaml`;
+    const mount = () => {
+      late.files.set(path, formatObjects([settings("app")]));
+      late.directories.set(prefix, "mounted");
+    };
+    mount();
+    await late.pass(3);
+    other.files.set(path, formatObjects([settings("app", "2"), settings("added")]));
+    await other.pass(3);
+    late.files.clear();
+    late.directories.set(prefix, "mount point");
+    for (let start = 0; start < 2; start++) {
+      late.restart();
+      await late.pass(3);
+    }
+    assert.deepEqual(await late.kept(), []);
+    assert.match(late.logged.join(), /has replaced the directory that had them/);
+    mount();
+    await late.pass(30);
+    assert.deepEqual([await versionIn(late), await late.names()], ["2", ["added", "app"]]);
+    late.files.clear();
+    await late.pass(3);
+    assert.match((await late.kept()).join(), /a.yaml was deleted/);
+  }
+});
+
+apiTest("a removed object stays while its server has a file of unknown text", async (api) => {
+  const server = new Server(api, "s1");
+  const text = formatObjects([settings("one"), settings("two")]);
+  server.files.set("b.yaml", text);
+  await server.write([settings("app"), settings("moved")]);
+  await server.write([settings("app")]);
+  server.unreadable.set("c.yaml", "permission denied");
+  await server.pass(30);
+  const reason = "ConfigMap default/moved: s1 can't read all of manifests";
+  assert.deepEqual(await server.kept(), [`${reason}/c.yaml, which might name it`]);
+  server.unreadable.clear();
+  server.files.set("b.yaml", text.slice(0, text.indexOf("two") - 12));
+  await server.pass(30);
+  assert.deepEqual(await server.kept(), [`${reason}/b.yaml, which might name it`]);
+  server.files.set("b.yaml", text);
+  await server.pass(30);
+  assert.deepEqual(await server.names(), ["app", "one", "two"]);
+});
+
+apiTest("a lost server's unreadable file delays only a removal that it has made", async (api) => {
+  const [lost, other] = ["s1", "s2"].map((name) => new Server(api, name));
+  lost.unreadable.set("c.yaml", "permission denied");
+  await lost.write([settings("app"), settings("old")]);
+  await other.write([settings("app")], 30);
+  assert.deepEqual(await other.names(), ["app"]);
+});
+
 apiTest("a server submits a change again if the store has lost it", async (api) => {
   const [first, second] = ["s1", "s2"].map((name) => new Server(api, name));
   await first.write([settings("app")]);
@@ -79,6 +137,16 @@ apiTest("a policy that rejects ConfigMaps and Secrets does not repeat a Job", as
   await server.client.delete(jobs, target, { propagationPolicy: "Background" });
   await server.pass(60);
   assert.deepEqual([(await server.client.list(jobs)).items, server.logged], [[], []]);
+});
+
+apiTest("no policy keeps a server from the Lease of the manifests", async (api) => {
+  const server = new Server(api);
+  for (const one of rejectingPolicy(["leases"])) await server.create(one);
+  const own = createInProcessClient({ port: api.server.port, user: programUser("manifests") });
+  const lease = (name: string) => ({ metadata: { namespace: "kube-system", name } });
+  await assert.rejects(own.create(leases, lease("other")), /denied/);
+  await assert.rejects(server.client.create(leases, lease(MANIFESTS_LEASE)), /denied/);
+  await own.update(leases, structuredClone(await own.create(leases, lease(MANIFESTS_LEASE))));
 });
 
 apiTest("a file that needs several Secrets is stored whole, and leaves no part", async (api) => {
@@ -105,11 +173,28 @@ apiTest("a client can neither create nor change a stored manifest", async (api) 
   // The rotation of encryption keys makes such an update.
   await client.update(secrets, structuredClone(stored));
   assert.equal((await listValues(client, "manifest")).size, 1);
-  await client.delete(secrets, STORED);
+  await api.server.ownSecrets.write({ put: [], remove: [STORED.name], expected: new Map() });
   await client.create(secrets, structuredClone(withMetadata(stored, { resourceVersion: "" })));
   assert.equal((await listValues(client, "manifest")).size, 0);
   await server.write([settings("app", "2")]);
   assert.equal(await versionIn(server), "2");
+});
+
+apiTest("a client can delete copies of the stored values, but not themselves", async (api) => {
+  const server = new Server(api);
+  const { client } = server;
+  await server.write([settings("app"), job("migrate")]);
+  await client.deleteCollection(jobs, { namespace: "default", propagationPolicy: "Background" });
+  const stored = await client.get(secrets, STORED);
+  const copy = withMetadata(stored, { name: `${STORED.name}-copy`, resourceVersion: "" });
+  await client.create(secrets, structuredClone(copy));
+  await assert.rejects(client.delete(secrets, STORED), /change their files instead/);
+  await client.deleteCollection(secrets, { namespace: "kube-system" });
+  const { items } = await client.list(secrets, { namespace: "kube-system" });
+  assert.deepEqual(items.map(({ type }) => type), ["balsa.dev/manifest", "balsa.dev/record"]);
+  server.restart();
+  await server.pass(3);
+  assert.deepEqual((await client.list(jobs)).items, []);
 });
 
 /** A server with a real directory of charts. */
