@@ -1,7 +1,10 @@
 /** Tests in Chromium that the overview and `balsa status` list the same problems of workloads. */
 import assert from "node:assert/strict";
+import type { Page } from "puppeteer-core";
+import { MAX_SIZED } from "../../../agents/addons/ui/app/data/live_list.ts";
+import { pods } from "../../../agents/api/resources.ts";
 import { shows } from "../../system/browser.ts";
-import { balsa } from "../../system/cluster.ts";
+import { balsa, clientOf } from "../../system/cluster.ts";
 import { trafficOf } from "../../system/web_ui_helpers.ts";
 import { TIMEOUT, until } from "../../until.ts";
 import {
@@ -17,6 +20,14 @@ import {
 
 const GATED = /gated: no pod ready, 1 pod not ready[^]*ReadinessGatesNotReady/;
 const ACCOUNT = /account: no pod ready, can't create pods[^]*serviceaccount "missing" not found/;
+const DOWN = [
+  workloadOf("StatefulSet", "account", 1, { serviceAccountName: "missing" }),
+  workloadOf("Deployment", "gated", 1, { readinessGates: [{ conditionType: "example.com/open" }] }),
+];
+const CRASHES = [/work: 1 pod in CrashLoopBackOff/, /without-owner: in CrashLoopBackOff/];
+/** No component touches such a pod, so the test sets its status. */
+const UNATTENDED = { schedulerName: "none", automountServiceAccountToken: false };
+const WRITERS = 50;
 
 /** @returns the output of `balsa status` */
 async function bothShow({ cluster, page }: Operator, ...texts: readonly RegExp[]): Promise<string> {
@@ -31,36 +42,11 @@ async function workloadsThatAreDown(operator: Operator): Promise<void> {
   await create(kubectl, workloadOf("Deployment", "healthy", 2));
   await kubectl.ok(`rollout status deployment healthy ${TIMEOUT}`);
   await shows(page, /1 deployment[^]*No node or pod needs attention/);
-  await create(
-    kubectl,
-    workloadOf("StatefulSet", "account", 1, { serviceAccountName: "missing" }),
-    workloadOf("Deployment", "gated", 1, {
-      readinessGates: [{ conditionType: "example.com/open" }],
-    }),
-    podOf("astray", { nodeName: "ghost" }),
-  );
+  await create(kubectl, ...DOWN, podOf("astray", { nodeName: "ghost" }));
   // A controller deletes this pod after a minute, which `balsa status` can take on a busy machine.
   await shows(page, /astray: pending\s+node ghost does not exist/);
   assert.doesNotMatch(await bothShow(operator, ACCOUNT, GATED), /healthy/);
   await kubectl.ok("delete pod astray --force --ignore-not-found");
-}
-
-async function largeCluster({ page }: Operator): Promise<void> {
-  const { identifier } = await page.evaluateOnNewDocument(() => {
-    const original = fetch;
-    globalThis.fetch = (url, options) =>
-      String(url).includes("/pods?limit=1&")
-        ? Promise.resolve(Response.json({ items: [], metadata: { remainingItemCount: 1e6 } }))
-        : original(url, options);
-  });
-  const { requests } = await trafficOf(page);
-  await page.reload();
-  await page.removeScriptToEvaluateOnNewDocument(identifier);
-  for (const text of ["Pods 1000000", ACCOUNT, GATED]) await shows(page, text);
-  const sinceReload = requests.slice(requests.findLastIndex((url) => url.includes("app.js")));
-  const lists = sinceReload.filter((url) => /\/(pods|events)\?/.test(url));
-  assert.ok(lists.length > 0);
-  assert.deepEqual(lists.filter((url) => !url.includes("fieldSelector=")), []);
 }
 
 async function eachCauseIsListed(operator: Operator): Promise<void> {
@@ -133,10 +119,77 @@ async function podOnFailedNode(operator: Operator): Promise<void> {
   await bothShow(operator, /single: no pod ready, 1 pod not ready[^!]*node weak is not ready/);
 }
 
+/** Creates more healthy pods than the overview reads as whole objects. */
+async function createHealthyPods({ cluster }: Operator): Promise<void> {
+  const client = await clientOf(cluster);
+  const status = { phase: "Running", conditions: [{ type: "Ready", status: "True" }] };
+  let created = 0;
+  const write = async () => {
+    while (created <= MAX_SIZED) {
+      const pod = podOf(`healthy-${created++}`, UNATTENDED);
+      pod.metadata.namespace = "default";
+      const stored = await client.create(pods, pod);
+      await client.update(pods, { ...stored, status }, { subresource: "status" });
+    }
+  };
+  await Promise.all(Array.from({ length: WRITERS }, write)).finally(() => client.close());
+}
+
+/** Their names follow those of the healthy pods, so they are on the last page of a list. */
+async function createCrashingPods({ kubectl }: Operator): Promise<void> {
+  const template = { spec: podOf("work", { ...UNATTENDED, restartPolicy: "OnFailure" }).spec };
+  const job = { apiVersion: "batch/v1", kind: "Job", metadata: { name: "work" } };
+  await create(kubectl, { ...job, spec: { template } }, podOf("without-owner", UNATTENDED));
+  const listOfJob = "get pods -l job-name=work -o name";
+  await kubectl.until(listOfJob, (text) => text.includes("work"));
+  const ofJob = (await kubectl.ok(listOfJob)).trim();
+  const state = { waiting: { reason: "CrashLoopBackOff" } };
+  const status = { phase: "Running", containerStatuses: [{ name: "c", image: "a:1", state }] };
+  for (const name of [ofJob, "pod/without-owner"]) {
+    await kubectl.ok(`patch ${name} --subresource status -p ${JSON.stringify({ status })}`);
+  }
+}
+
+/** @returns the lists and watches of pods and Events that a newly loaded overview requests */
+async function listsUntil(page: Page, ...texts: readonly RegExp[]): Promise<string[]> {
+  const { requests } = await trafficOf(page);
+  await page.reload();
+  for (const text of texts) await shows(page, text);
+  const sinceReload = requests.slice(requests.findLastIndex((url) => url.includes("app.js")));
+  return sinceReload.filter((url) => /\/(pods|events)\?/.test(url) && !/limit=1(&|$)/.test(url));
+}
+
+async function largeCluster(operator: Operator): Promise<void> {
+  const { kubectl, page } = operator;
+  await page.goto("about:blank");
+  await create(kubectl, ...DOWN);
+  await createCrashingPods(operator);
+  await createHealthyPods(operator);
+  await page.goBack();
+  const counts = /Pods 5\d{3}\s+5\d{3} running or completed\s+2 CrashLoopBackOff/;
+  const lists = await listsUntil(page, counts, ACCOUNT, GATED, ...CRASHES);
+  assert.ok(lists.length > 0);
+  assert.deepEqual(lists.filter((url) => !url.includes("fieldSelector=")), []);
+  await kubectl.ok("delete pod without-owner --force");
+  await hides(page, /without-owner: in/);
+}
+
+async function largeClusterOfOthers({ page }: Operator): Promise<void> {
+  await page.evaluateOnNewDocument(() => {
+    const original = fetch;
+    // The server rejects this field as Kubernetes rejects Balsa's.
+    globalThis.fetch = (url, options) =>
+      original(String(url).replace("balsa.dev%2Fhealthy", "unknown"), options);
+  });
+  const lists = await listsUntil(page, /Pods 5\d{3}\s+5\d{3} Running/, ACCOUNT, CRASHES[0]);
+  assert.deepEqual(lists.filter((url) => url.includes("unknown")), []);
+}
+
 operatorTest("the overview and balsa status list each workload that lacks ready pods", {
   "workloads that are down without a failed pod": workloadsThatAreDown,
-  "a large cluster has the same problems, without a list of all pods": largeCluster,
   "each distinct cause": eachCauseIsListed,
   "a CronJob's failure ends with a later success": onlyLatestRunCounts,
   "a StatefulSet whose pod is on a failed node": podOnFailedNode,
+  "a large cluster has the same problems, without a list of all pods": largeCluster,
+  "a large cluster without Balsa's field selector has all its pods read": largeClusterOfOthers,
 });

@@ -8,10 +8,8 @@ import type { KubeObject } from "../../../../api/meta.ts";
 import type { NodeTraits } from "../../../../api/placement.ts";
 import {
   FAILED_CREATIONS,
-  isSuspect,
   lacksPods,
   type Remedy,
-  shortageOf,
   type WorkloadName,
   type WorkloadProblem,
   workloadProblems,
@@ -22,10 +20,9 @@ import { useLiveList, useNow, usePaced, useShell } from "../context.ts";
 import { type ApiResource, findResource } from "../data/discovery.ts";
 import { formatAge } from "../formats.ts";
 import { describeProblem, exactly, type LiveList } from "../data/live_list.ts";
-import { listPath, PODS } from "../data/paths.ts";
+import { listPath } from "../data/paths.ts";
 import { allows, NODES } from "../data/permissions.ts";
 import { linkTo } from "../route.ts";
-import { selectorText } from "../selectors.ts";
 import type { Session } from "../data/session.ts";
 import { type Followed, type Suspect, suspectsOf } from "../suspects.ts";
 
@@ -33,15 +30,11 @@ import { type Followed, type Suspect, suspectsOf } from "../suspects.ts";
 const MAX_READ: Readonly<Record<string, number>> = { Node: 8, Pod: 30 };
 const MAX_WORKLOADS = 15;
 const MAX_LISTED = 50;
-/** The running pods that are read of one workload, if the followed list has none. */
-const MAX_RUNNING = 500;
 
 interface Read {
   readonly suspect: Suspect;
   /** Absent if it was deleted meanwhile, or can't be read. */
   readonly object?: KubeObject;
-  /** The running pods of a workload that have a problem, if the followed list has none. */
-  readonly pods?: readonly KubeObject[];
   readonly error?: string;
 }
 
@@ -57,13 +50,8 @@ export interface Check {
 /**
  * @param followed lists of nodes, of pods with their workloads and objects, and of workloads
  * @param labelled all nodes; null = unknown
- * @param hasRunning false if the list of pods omits those in the phase Running
  */
-export function useProblems(
-  followed: readonly Followed[],
-  labelled: LiveList | null,
-  hasRunning = true,
-): Check {
+export function useProblems(followed: readonly Followed[], labelled: LiveList | null): Check {
   const { at, resources, session } = useShell();
   const versions = followed.map(({ list }) => `${list.version} ${list.view.size}`).join();
   const all = useMemo(() => suspectsOf(followed), [versions, at, followed[0]?.list]);
@@ -84,7 +72,7 @@ export function useProblems(
       if (object) return { suspect, object: { ...object, kind: suspect.resource.kind } };
       const earlier = known.current.get(idOf(suspect));
       if (earlier?.object) return { ...earlier, suspect };
-      return readSuspect(session, suspect, at, hasRunning);
+      return readSuspect(session, suspect, at);
     };
     void Promise.all(suspects.map(read)).then((reads) => {
       if (!isCurrent) return;
@@ -114,26 +102,12 @@ export function useProblems(
   return { ...problems, unchecked: [...errors, ...more], isDone: found.key === key };
 }
 
-async function readSuspect(
-  session: Session,
-  suspect: Suspect,
-  at: string,
-  hasRunning: boolean,
-): Promise<Read> {
+async function readSuspect(session: Session, suspect: Suspect, at: string): Promise<Read> {
   const { resource, row: { name, namespace } } = suspect;
-  const list = async (path: string, query: Record<string, string>): Promise<KubeObject[]> =>
-    (await session.json(`${path}?${new URLSearchParams({ ...query, ...exactly(at) })}`)).items;
+  const query = new URLSearchParams({ fieldSelector: `metadata.name=${name}`, ...exactly(at) });
   try {
-    const fieldSelector = `metadata.name=${name}`;
-    const [item] = await list(listPath(resource, namespace), { fieldSelector });
-    const object: KubeObject = item && { ...item, kind: resource.kind };
-    if (hasRunning || shortageOf(object) === 0) return { suspect, object };
-    const running = await list(listPath(PODS, namespace), {
-      labelSelector: selectorText(object.spec.selector),
-      fieldSelector: "status.phase=Running",
-      limit: `${MAX_RUNNING}`,
-    });
-    return { suspect, object, pods: running.filter(isSuspect) };
+    const { items: [item] } = await session.json(`${listPath(resource, namespace)}?${query}`);
+    return { suspect, object: item && { ...item, kind: resource.kind } };
   } catch (error) {
     const text = `${resource.kind} ${name} can't be checked: ${describeProblem(error)}`;
     return { suspect, error: text };
@@ -145,16 +119,11 @@ function judge(reads: readonly Read[], labelled: LiveList | null, events: LiveLi
     object ? [{ object, count }] : []
   );
   const ofKind = (kind: string) => found.filter(({ object }) => object.kind === kind);
-  const listed = ofKind("Pod").map(({ count, object }) => ({ count, pod: object }));
-  // The selectors of two workloads can match the same pod.
-  const running = new Map(
-    reads.flatMap(({ pods = [] }) => pods).map((it) => [it.metadata.uid, it]),
-  );
   const isLabelled = labelled?.isComplete && found.length > 0;
   return {
     nodes: ofKind("Node").map(({ object }) => object).filter((node) => !isReady(node)),
     workloads: workloadProblems({
-      pods: [...listed, ...Array.from(running.values(), (pod) => ({ pod, count: 1 }))],
+      pods: ofKind("Pod").map(({ count, object }) => ({ count, pod: object })),
       workloads: found.map(({ object }) => object).filter(({ kind }) =>
         kind !== "Pod" && kind !== "Node"
       ),

@@ -3,7 +3,7 @@ import { useEffect, useMemo } from "preact/hooks";
 import { useLiveList, useNow, useShell } from "../context.ts";
 import { findResource } from "../data/discovery.ts";
 import { formatAge, toneOf } from "../formats.ts";
-import { type LiveList, MAX_SIZED } from "../data/live_list.ts";
+import type { LiveList } from "../data/live_list.ts";
 import { More } from "../components/more.tsx";
 import { Part } from "../components/part.tsx";
 import { countOf, Problems, useProblems } from "../components/problems.tsx";
@@ -14,31 +14,29 @@ import {
   Workloads,
 } from "../components/recent_changes.tsx";
 import { Requests } from "../components/requests.tsx";
-import { usePodCount } from "../pod_count.ts";
+import { type PodScope, UNHEALTHY_PODS, usePodScope } from "../pod_scope.ts";
 import { linkTo, ownNamespaceOf } from "../route.ts";
 import { countSimulated, statesOf } from "../suspects.ts";
 import { filterMessage } from "../../../../api/workload_problems.ts";
 
 const MAX_WARNINGS = 10;
-const NOT_RUNNING = "status.phase!=Running,status.phase!=Succeeded";
 
 export function OverviewPage() {
-  const podCount = usePodCount(useShell().namespace);
+  const scope = usePodScope(useShell().namespace);
   return (
     <section class="overview">
       <h1>Overview</h1>
-      {podCount === null ? <p role="status">Checking…</p> : <Overview podCount={podCount} />}
+      {scope === null ? <p role="status">Checking…</p> : <Overview {...scope} />}
     </section>
   );
 }
 
-function Overview({ podCount }: { readonly podCount: number }) {
+function Overview({ hasAllPods, podCount }: PodScope) {
   const { at, namespace, resources, user } = useShell();
   const [podResource, nodeResource, eventResource] = ["pods", "nodes", "events"]
     .map((name) => findResource(resources, name)!);
-  const hasAllPods = podCount <= MAX_SIZED;
   const pods = useLiveList(podResource, namespace, {
-    fieldSelector: hasAllPods ? "" : NOT_RUNNING,
+    fieldSelector: hasAllPods ? "" : UNHEALTHY_PODS,
     isSized: hasAllPods,
     withWorkloads: true,
     withObjects: true,
@@ -48,7 +46,7 @@ function Overview({ podCount }: { readonly podCount: number }) {
   const deployed = useDeployed();
   const workloads = deployed.filter(isWorkload);
   const own = [{ resource: podResource, list: pods }, { resource: nodeResource, list: nodes }];
-  const check = useProblems([...own, ...workloads], nodes, hasAllPods);
+  const check = useProblems([...own, ...workloads], nodes);
   useEffect(() => {
     const own = ownNamespaceOf(user);
     if (own && pods.needsNamespace) {
@@ -82,12 +80,6 @@ function Overview({ podCount }: { readonly podCount: number }) {
       <Part name="The problems">
         <Problems check={check} />
       </Part>
-      {!hasAllPods && (
-        <p class="soft">
-          With more than {MAX_SIZED}{" "}
-          pods, running ones are checked only if their workload has too few ready pods.
-        </p>
-      )}
       <Part name="The changes">
         <RecentChanges deployed={deployed} />
       </Part>
@@ -114,7 +106,7 @@ interface CountsProps {
   readonly title: string;
   readonly id: string;
   readonly list: LiveList;
-  /** The number of all pods, if the list omits those that run or have succeeded. */
+  /** The number of all pods, if the list omits those that are healthy or have succeeded. */
   readonly total?: number;
 }
 
@@ -122,6 +114,9 @@ function Counts({ id, list, title, total }: CountsProps) {
   const states = useMemo(() => statesOf(list), [list.view.shown, list.version]);
   const { at, namespace } = useShell();
   if (list.columns.length === 0) return null;
+  // The list has only some of the running pods, so these are counted with the omitted ones.
+  const shown = states.filter(([status]) => total === undefined || status !== "Running");
+  const shownCount = shown.reduce((sum, [, rows]) => sum + rows.length, 0);
   return (
     <article>
       <h2>
@@ -131,10 +126,10 @@ function Counts({ id, list, title, total }: CountsProps) {
       <ul>
         {total !== undefined && (
           <li>
-            <b>{Math.max(0, total - list.view.size)}</b> running or completed
+            <b>{Math.max(0, total - shownCount)}</b> running or completed
           </li>
         )}
-        {states.map(([status, rows]) => (
+        {shown.map(([status, rows]) => (
           <li key={status}>
             <a href={linkTo("list", [id], { at, namespace, filter: status })}>
               <b>{rows.length}</b> <span class={toneOf("Status", status)}>{status}</span>
