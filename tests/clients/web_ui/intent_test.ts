@@ -163,10 +163,10 @@ async function formTakesOnlyNumbers({ page }: Operator): Promise<void> {
 operatorTest("the UI changes what the user means, and no more", {
   "Uncordon ends a drain, whose count follows each eviction": uncordonEndsDrain,
   "a drain counts all blockers, and Uncordon removes its result": blockersAreCounted,
-  "Scale keeps an Enter while a slow server is read": scaleKeepsEnter,
   "a drain directly after a cordon": keysActInOrder,
   "a corrected file is read again": fileIsReadAgain,
   "the editor does not overwrite another client's status": statusOfOthersStays,
   "the server's warnings are shown": warningsAreShown,
+  "Scale keeps an Enter while a slow server is read": scaleKeepsEnter,
   "the form of Create accepts only numbers": formTakesOnlyNumbers,
 });

@@ -177,6 +177,8 @@ export function duringWrite(
 /** Matches no dry run. */
 export const WRITES = "*fieldValidation=Strict";
 
+const PROBE = "/ui/app.css?probe";
+
 /** Runs `meanwhile` while the first matching request, or its response, is on its way. */
 export async function whileHeld(
   page: Page,
@@ -186,8 +188,18 @@ export async function whileHeld(
 ): Promise<void> {
   const tools = await page.createCDPSession();
   let held: string | undefined;
-  tools.on("Fetch.requestPaused", ({ requestId }) => held = requestId);
-  await tools.send("Fetch.enable", { patterns: [pattern] });
+  let isIntercepting = false;
+  tools.on("Fetch.requestPaused", ({ request, requestId }) => {
+    if (!request.url.endsWith(PROBE)) return void (held = requestId);
+    isIntercepting = true;
+    void tools.send("Fetch.continueRequest", { requestId });
+  });
+  await tools.send("Fetch.enable", { patterns: [pattern, { urlPattern: `*${PROBE}` }] });
+  // Chromium responds before the page intercepts, and a busy page handles a key before that change.
+  await until(async () => {
+    await page.evaluate(async (url) => void await fetch(url, { cache: "no-store" }), PROBE);
+    return isIntercepting;
+  });
   await start();
   await until(() => held !== undefined, 20);
   await meanwhile();
