@@ -4,6 +4,7 @@
  */
 import assert from "node:assert/strict";
 import type { KubeObject } from "../api/meta.ts";
+import { forbidden } from "../api/status.ts";
 import type { Client } from "../client/client.ts";
 import { runKubeScheduler } from "./run.ts";
 import type { KubeSchedulerOptions, RunningKubeScheduler } from "./run.ts";
@@ -359,4 +360,20 @@ Deno.test("a scheduler starts with the oldest pod, and writes its Event before i
   await stopped;
   const scheduled = cluster.events.filter(({ reason }) => reason === "Scheduled");
   assert.deepEqual(scheduled.map(({ involvedObject }) => involvedObject.name), ["b"]);
+});
+
+Deno.test("a binding without the permission is logged", async () => {
+  const cluster = new FakeCluster();
+  const clock = new ManualClock(Date.UTC(2030, 0, 1));
+  cluster.put("nodes", node("only", "1"));
+  cluster.put("pods", pod("a", "1"));
+  const denial = forbidden({ group: "", resource: "pods" }, "a", "no permission");
+  const client = { ...cluster.client, bindMany: () => Promise.reject(denial) };
+  const logged: unknown[] = [];
+  const starting = runKubeScheduler({ client, clock, log: (...line) => logged.push(line) });
+  await clock.advance(0);
+  const runner = await starting;
+  await clock.advance(10);
+  await runner.stop();
+  assert.deepEqual(logged, [["the API server denied a binding", { message: denial.message }]]);
 });

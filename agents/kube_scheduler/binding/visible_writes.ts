@@ -25,6 +25,12 @@ export function isRejected(error: unknown): boolean {
   return error instanceof ApiError && error.code < 500 && error.reason !== "Conflict";
 }
 
+/** True if credentials, a permission or admission reject a write, and not the namespace's deletion. */
+export function isDenial(error: unknown): boolean {
+  if (!(error instanceof ApiError) || (error.code !== 401 && error.code !== 403)) return false;
+  return !error.status.details?.causes?.some(({ reason }) => reason === "NamespaceTerminating");
+}
+
 export class VisibleWrites {
   readonly #client: Client;
   readonly #clock: Clock;
