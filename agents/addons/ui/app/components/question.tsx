@@ -21,9 +21,22 @@ interface FrameProps extends QuestionProps {
   readonly children: ComponentChildren;
 }
 
+/** The second half of a double click on a dialog's button would hit the page behind the dialog. */
+function ignoreSecondClick(): void {
+  const ignore = (event: MouseEvent) => {
+    if (event.detail < 2) return;
+    event.preventDefault();
+    event.stopPropagation();
+  };
+  addEventListener("click", ignore, { capture: true, once: true });
+}
+
 export function Question({ action, children, isWide, onAnswer, onCancel, value }: FrameProps) {
   const dialog = useRef<HTMLDialogElement>(null);
-  useLayoutEffect(() => dialog.current?.showModal(), []);
+  useLayoutEffect(() => {
+    dialog.current?.showModal();
+    return ignoreSecondClick;
+  }, []);
   return (
     <dialog
       ref={dialog}
