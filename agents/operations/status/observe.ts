@@ -66,6 +66,7 @@ const CLOCKS_MILLIS = 10_000;
 const PATHS_MILLIS = 60_000;
 /** Snapshots can be in a bucket, and change twice a day. */
 const SNAPSHOT_MILLIS = 60_000;
+const NO_CLOCKS = { isResponding: false, nodeLeases: [], clocksAhead: [], urls: [] };
 
 /**
  * @param show receives the current status; the next one is read when it has resolved to true
@@ -89,14 +90,9 @@ export function observeStatus(
     const aggregated = follow(client, apiServices);
     const followed = [ownNodes, ownPods, nodeLeases, volumes, aggregated, ...workloads];
     const snapshots = remember(SNAPSHOT_MILLIS, observeSnapshots(dataDir, openPlace));
-    const clocks = remember(CLOCKS_MILLIS, () =>
-      // A server that fails later is shown, and does not end the command.
-      observeClocks(client, nodeLeases).catch(() => ({
-        isResponding: false,
-        nodeLeases: [],
-        clocksAhead: [],
-        urls: [],
-      })));
+    // A server that fails later is shown, and does not end the command.
+    const readClocks = () => observeClocks(client, nodeLeases).catch(() => NO_CLOCKS);
+    const clocks = remember(CLOCKS_MILLIS, readClocks);
     const systemLeases = remember(CLOCKS_MILLIS, () => observeSystemLeases(client));
     const storage = remember(CLOCKS_MILLIS, () => observeStorage(dataDir));
     const kept = remember(CLOCKS_MILLIS, () => observeKeptObjects(client));
