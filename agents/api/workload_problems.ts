@@ -4,7 +4,7 @@
  */
 import { findCondition, isConditionTrue } from "./conditions.ts";
 import { type Problem, since, stateOf, waitingOf } from "./diagnose.ts";
-import type { KubeObject } from "./meta.ts";
+import type { Condition, KubeObject } from "./meta.ts";
 import { closedNodesCause, type NodeTraits } from "./placement.ts";
 
 export interface WorkloadName {
@@ -144,11 +144,16 @@ export function replicasOf({ kind, spec, status }: KubeObject) {
 }
 
 /**
- * True if a controller should create a pod, and has not. Unlike a Deployment, a StatefulSet or
- * DaemonSet reports the reason only in an Event.
+ * True if a controller should create a pod, and has not. Unlike a Deployment, a StatefulSet,
+ * DaemonSet or Job reports the reason only in an Event.
  */
 export function lacksPods({ kind, spec, status }: KubeObject): boolean {
   if (kind === "DaemonSet") return status?.currentNumberScheduled < status?.desiredNumberScheduled;
+  if (kind === "Job") {
+    // A Job that is suspended, ends or has ended has such a condition.
+    const conditions: readonly Condition[] = status?.conditions ?? [];
+    return !status?.active && conditions.every((one) => one.status !== "True");
+  }
   if (kind !== "StatefulSet") return false;
   const created = status?.replicas ?? 0;
   // By default, it waits with the next pod until the earlier ones are ready.

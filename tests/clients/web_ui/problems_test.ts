@@ -47,6 +47,11 @@ async function workloadsThatAreDown(operator: Operator): Promise<void> {
   await shows(page, /astray: pending\s+node ghost does not exist/);
   assert.doesNotMatch(await bothShow(operator, ACCOUNT, GATED), /healthy/);
   await kubectl.ok("delete pod astray --force --ignore-not-found");
+  await kubectl.ok("create namespace limited");
+  await kubectl.ok("create quota none --hard=pods=0 -n limited");
+  await kubectl.ok("create job blocked --image=a -n limited");
+  await bothShow(operator, /blocked: can't create pods/);
+  await kubectl.ok("delete job blocked -n limited");
 }
 
 async function eachCauseIsListed(operator: Operator): Promise<void> {

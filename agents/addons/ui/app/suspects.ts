@@ -1,5 +1,5 @@
 /** PURE. Selects the rows whose objects have to be read to find problems, by kubectl's columns. */
-import { likenessOf } from "../../../api/workload_problems.ts";
+import { lacksPods, likenessOf } from "../../../api/workload_problems.ts";
 import type { ApiResource } from "./data/discovery.ts";
 import { toneOf } from "./formats.ts";
 import type { LiveList } from "./data/live_list.ts";
@@ -79,7 +79,10 @@ export function suspectsOf(followed: readonly Followed[]): Suspect[] {
       owners.has(`${namespace} ${resource.kind}/${name}`)
     );
     const short = [...shortRows(list, "Ready"), ...shortRows(list, "Up-to-date")];
-    const rows = new Set([...owning, ...unwell(list).flat(), ...short]);
+    const lacking = list.view.shown.filter(({ object }) =>
+      object !== undefined && lacksPods({ ...object, kind: resource.kind })
+    );
+    const rows = new Set([...owning, ...unwell(list).flat(), ...short, ...lacking]);
     suspects = suspects.concat(Array.from(rows, (row) => ({ resource, row, count: 1 })));
   }
   return suspects;

@@ -19,7 +19,12 @@ export function useDeployed(): readonly Followed[] {
   const { namespace, resources } = useShell();
   return [...WORKLOADS, ...OTHERS].flatMap((name) => {
     const resource = findResource(resources, name);
-    const list = useLiveList(resource, namespace, { withChanges: true, withWorkloads: true });
+    const list = useLiveList(resource, namespace, {
+      withChanges: true,
+      withWorkloads: true,
+      // No column of a Job shows that it has no pod.
+      withObjects: name === "jobs",
+    });
     return resource && list ? [{ resource, list }] : [];
   });
 }
