@@ -41,7 +41,7 @@ class Yielding implements Work {
   #isStopped = false;
 
   constructor(options: Options, start: () => Promise<Work>) {
-    const { client, clock, log, name } = options;
+    const { client, clock, name } = options;
     this.#options = options;
     this.#start = start;
     this.#leases = new Informer({
@@ -50,7 +50,6 @@ class Yielding implements Work {
       resource: leases,
       namespace: "kube-system",
       fieldSelector: `metadata.name=${name}`,
-      onFailure: ({ message }) => log("warn", `watch of the Lease ${name}: ${message}`),
     });
   }
 
