@@ -94,7 +94,7 @@ apiTest("causes: rules of a definition are compiled if its schema is structural"
 });
 
 apiTest(
-  "causes: no further ones follow from an empty driver or an ambiguous request",
+  "causes: an empty driver, and a request with both forms",
   async (api) => {
     const exactly = { selectors: [{ cel: { expression: "a" } }] };
     const devices = {
@@ -108,6 +108,7 @@ apiTest(
       [...new Set(causes)],
       [
         "spec.devices.requests[0] Invalid",
+        "spec.devices.requests[0].firstAvailable[0].deviceClassName Required",
         "spec.devices.constraints[0].matchAttribute Invalid",
         "spec.devices.config[0].opaque.driver Required",
       ],
