@@ -172,6 +172,8 @@ async function historyOfOneNamespace({ kubectl, page }: Operator): Promise<void>
   tab.setDefaultTimeout(page.getDefaultTimeout());
   await tab.goto(page.url().replace(/#.*/, "#/object/configmaps/team/notes"));
   const token = await kubectl.ok("create token ann");
+  // A page that loses the server while it starts has no form.
+  await tab.waitForSelector("input[type=password]");
   await tab.setOfflineMode(true);
   await signIn(tab, token);
   await shows(tab, "The server can't be reached.");
