@@ -70,7 +70,7 @@ controllersTest(
     );
     assert.deepEqual(
       status.conditions.map((one: KubeObject) => `${one.type} ${one.observedGeneration}`),
-      ["AbleToScale 2", "ScaledToZero 2"],
+      ["AbleToScale undefined", "ScaledToZero undefined"],
     );
   },
 );

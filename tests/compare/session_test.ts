@@ -20,7 +20,7 @@ function stalledCluster() {
     });
   };
   const watch = () => Promise.resolve([]);
-  const peer: Peer = { name: "balsa", kubeconfig: "", server: "", send, watch };
+  const peer: Peer = { name: "balsa", kubeconfig: "", server: "", send, watch, isEarlier: false };
   return { session: new Session(peer, "a", () => true), read: () => Promise.resolve(hasRun) };
 }
 
