@@ -313,7 +313,9 @@ systemTest(
         await click(page, "dialog button.main");
         await shows(page, /left\. default\/web-\S+ The disruption budget all /);
         await press(page, "Uncordon");
-        await shows(page, `Drain Node ${name}: The node is no longer cordoned.`);
+        // The button stops the drain, unless the drain has read the uncordoned node first.
+        const reason = "(Uncordoned|The node is no longer cordoned)";
+        await shows(page, new RegExp(`Stopped\\s+Drain Node ${name}: ${reason}`));
         await kubectl.ok("delete pdb all");
         await press(page, "Drain");
         await click(page, "dialog button.main");
