@@ -1,9 +1,12 @@
-/** Finds the revision at which a pod got its node, by bisection of the store's history. */
+/** Finds the revision at which a pod got its node, in the store's history. */
 import type { KubeObject } from "../../api/meta.ts";
 import { pods } from "../../api/resources.ts";
 import { ApiError } from "../../api/status.ts";
 import type { Binding, ExplainTarget, ListingClient } from "./cluster.ts";
 import { firstRevision } from "../../client/first_revision.ts";
+
+/** Most pods have only a few versions since their binding; for others, a bisection needs fewer reads. */
+const FOLLOWED_VERSIONS = 6;
 
 /**
  * @returns null if the pod has no node, was created with one, or got it before the oldest revision
@@ -26,15 +29,36 @@ export async function findBinding(
       throw error;
     }
   };
-  let pending = null as KubeObject | null;
-  const bound = await firstRevision(0, Number(metadata.resourceVersion), async (revision) => {
+  const { bound, pending } = await searchBinding(current, Number(metadata.resourceVersion), podAt);
+  const exists = async (revision: number) => await podAt(revision) !== null;
+  const findCreation = async () => `${await firstRevision(0, bound - 1, exists)}`;
+  return pending &&
+    { revision: `${bound}`, nominatedNode: pending.status?.nominatedNodeName ?? "", findCreation };
+}
+
+/** @returns the first revision at which the pod has a node, and the pod just before it */
+async function searchBinding(
+  current: KubeObject,
+  newest: number,
+  podAt: (revision: number) => Promise<KubeObject | null>,
+): Promise<{ readonly bound: number; readonly pending: KubeObject | null }> {
+  let version = current;
+  let last = newest;
+  for (let step = 0; step < FOLLOWED_VERSIONS; step++) {
+    const written = Number(version.metadata.resourceVersion);
+    // The pods of a recording have no revision of their own.
+    if (!(written > 1 && written <= last)) break;
+    const before = await podAt(written - 1);
+    if (!before?.spec.nodeName) return { bound: written, pending: before };
+    version = before;
+    last = written - 1;
+  }
+  let pending: KubeObject | null = null;
+  const bound = await firstRevision(0, last, async (revision) => {
     const pod = await podAt(revision);
     if (pod?.spec.nodeName) return true;
     pending = pod;
     return false;
   });
-  const exists = async (revision: number) => await podAt(revision) !== null;
-  const findCreation = async () => `${await firstRevision(0, bound - 1, exists)}`;
-  return pending &&
-    { revision: `${bound}`, nominatedNode: pending.status?.nominatedNodeName ?? "", findCreation };
+  return { bound, pending };
 }

@@ -32,3 +32,23 @@ Deno.test("a binding is found only if the history shows the same pod without a n
   assert.equal(await find(1, 300, 300), null, "created with a node");
   assert.equal(await find(1, 300, Infinity), null, "pending");
 });
+
+Deno.test("the versions of a pod are followed back to its binding, unless there are many", async () => {
+  const search = async (versions: readonly number[]) => {
+    let reads = 0;
+    const list = (_: unknown, { resourceVersion = `${NEWEST}` }) => {
+      reads++;
+      const at = versions.findLastIndex((one) => one <= Number(resourceVersion));
+      const metadata = { uid: "current", resourceVersion: `${versions[at]}` };
+      const items = at < 0 ? [] : [{ metadata, spec: at > 0 ? { nodeName: "a" } : {} }];
+      return Promise.resolve({ items, metadata: { resourceVersion } });
+    };
+    const client = { list } as unknown as ListingClient;
+    const found = await findBinding(client, { namespace: "n", name: "p" });
+    return { revision: found?.revision, reads };
+  };
+  assert.deepEqual(await search([10, 20, 30]), { revision: "20", reads: 3 });
+  const many = await search(Array.from({ length: 90 }, (_, at) => 10 * (at + 1)));
+  assert.equal(many.revision, "20");
+  assert(many.reads < 20);
+});
