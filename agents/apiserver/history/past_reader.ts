@@ -7,11 +7,12 @@ import {
   type Store,
   type StoreFailure,
 } from "../../../store/mod.ts";
+import { prefixOfKey } from "../registry.ts";
 import { decodeKey, encodeKey } from "../store_keys.ts";
 import { TimeSlice } from "../time_slice.ts";
 import type { Clock } from "../../machine/clock.ts";
 import { isShortage } from "./files.ts";
-import { BEFORE, type Changes, changesOf } from "./format.ts";
+import { BEFORE, type Changes, changesOf, type FileName } from "./format.ts";
 import { NODE_LEASES, type Recorder } from "./recorder.ts";
 
 /** The time for which the pages of a list share a difference. */
@@ -54,6 +55,8 @@ export class PastReader {
   readonly #clock: Clock;
   /** With the function that cancels its expiry; oldest first. */
   readonly #cached = new Map<Difference, () => void>();
+  /** The resources of each file that was read. A client often lists many at the same revision. */
+  readonly #prefixes = new WeakMap<FileName, ReadonlySet<string | null>>();
   /** One read at a time limits memory, and the share of the thread. */
   #queue: Promise<unknown>;
   #isClosed = false;
@@ -107,11 +110,16 @@ export class PastReader {
     if (range.revision > through || range.revision < this.#recorder.oldest) return null;
     const before = new Map<string, Before>();
     const slice = new TimeSlice(this.#clock);
+    const prefix = prefixOfRange(range);
     let bytes = 0;
     for (const file of later) {
       if (this.#isClosed) return null;
+      const known = this.#prefixes.get(file);
+      if (prefix !== null && known?.has(prefix) === false) continue;
       try {
-        bytes += collect(await files.read(file), range, before);
+        const ofFile = await files.read(file);
+        if (known === undefined) this.#prefixes.set(file, prefixesOf(ofFile));
+        bytes += collect(ofFile, range, before);
       } catch (error) {
         if (isShortage(error)) throw error;
         files.discard(file, error);
@@ -190,6 +198,16 @@ export class PastReader {
     this.#cached.get(difference)?.();
     this.#cached.delete(difference);
   }
+}
+
+/** @returns null unless all keys of the range belong to one resource */
+function prefixOfRange({ end, from }: PastRange): string | null {
+  const prefix = prefixOfKey(from);
+  return prefix !== null && end <= `${prefix.slice(0, -1)}0` ? prefix : null;
+}
+
+function prefixesOf({ index }: Changes): ReadonlySet<string | null> {
+  return new Set(changesOf(index).map(({ key }) => prefixOfKey(decodeKey(key))));
 }
 
 /**

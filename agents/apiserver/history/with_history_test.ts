@@ -183,6 +183,22 @@ Deno.test("the history reaches a day back, and other requests end with the store
   assert.equal((await bed.history.range(plain)).kind, "compacted");
 });
 
+Deno.test("a file that one resource has not changed still counts for the others", async () => {
+  await using bed = await new Bed().start();
+  const nodes = "/registry/minions/";
+  const first = await bed.put(`${PODS}a`, "old");
+  const second = await bed.put(`${nodes}n`, "old");
+  for (const key of [`${PODS}a`, `${nodes}n`, "/registry/configmaps/default/c"]) {
+    await bed.clock.advance(HOUR);
+    await bed.put(key, "new");
+  }
+  for (let round = 0; round < 2; round++) {
+    await bed.clock.advance(HOUR);
+    assert.deepEqual(await bed.at(second), [`a=old@${first}`]);
+    assert.deepEqual(await bed.at(second, nodes), [`n=old@${second}`]);
+  }
+});
+
 Deno.test("above its size, the history loses its oldest revisions", async () => {
   const maxBytes = 3 * 1024 * 1024;
   await using bed = await new Bed().start({ maxBytes });
