@@ -220,9 +220,23 @@ async function send(action: Write, options: PerformOptions): Promise<string> {
       options.onDeleted(action.resource, action.object);
       return action.object.metadata.name ?? "";
     case "deleteCollection":
-      await client.deleteCollection(action.resource, { namespace: action.namespace });
+      await deleteCollection(action, client);
       return "";
   }
+}
+
+async function deleteCollection(
+  { limit, namespace, resource }: Write & { kind: "deleteCollection" },
+  client: Client,
+): Promise<void> {
+  if (limit !== undefined) {
+    const { metadata } = await client.list(resource, { namespace, limit: 1 });
+    for (let left = metadata.remainingItemCount ?? 0; left >= limit; left -= limit) {
+      await client.deleteCollection(resource, { namespace, list: { limit } });
+    }
+  }
+  // This also reaches the objects behind those that a finalizer keeps.
+  await client.deleteCollection(resource, { namespace });
 }
 
 function sendDelete(action: Write & { kind: "delete" }, client: Client): Promise<KubeObject> {

@@ -1,9 +1,12 @@
 /** Tests of a plan's calls, whose results determine the next writes, and of rejected writes. */
 import assert from "node:assert/strict";
 import { ManualClock } from "../machine/manual_clock.ts";
+import { ADMIN, apiTest } from "../../tests/fakes/api_server.ts";
 import { failure, MemoryApi } from "../../tests/fakes/memory_api.ts";
 import type { KubeObject } from "../api/meta.ts";
 import { configMaps } from "../api/resources.ts";
+import type { Client } from "../client/client.ts";
+import { createInProcessClient } from "../client/in_process.ts";
 import type { Action, Call, Controller, Write } from "./controller.ts";
 import { perform } from "./perform.ts";
 import { after, inOrder } from "./in_order.ts";
@@ -135,4 +138,28 @@ Deno.test("the controller is notified of the result of each create", async () =>
     onCreate: (_object, hasSucceeded) => void results.push(hasSucceeded),
   });
   assert.deepEqual(results, [true, false]);
+});
+
+apiTest("a collection with a limit is deleted in parts, also behind a finalizer", async (api) => {
+  const real = createInProcessClient({ port: api.server.port, user: ADMIN });
+  const namespace = "default";
+  for (let at = 0; at < 8; at++) {
+    const finalizers = at === 0 ? ["example.com/hold"] : [];
+    await real.create(configMaps, { metadata: { namespace, name: `map-${at}`, finalizers } });
+  }
+  const left: number[] = [];
+  const client = {
+    list: real.list.bind(real),
+    async deleteCollection(...args: Parameters<Client["deleteCollection"]>) {
+      await real.deleteCollection(...args);
+      left.push((await real.list(configMaps, { namespace })).items.length);
+    },
+  } as Client;
+  await perform([{ kind: "deleteCollection", resource: configMaps, namespace, limit: 3 }], {
+    client,
+    recorder: { record: () => {} },
+    onWritten: () => {},
+    onDeleted: () => {},
+  });
+  assert.deepEqual(left, [6, 4, 1]);
 });

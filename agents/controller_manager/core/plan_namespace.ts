@@ -28,6 +28,8 @@ const LAST_APPLIED = "kubectl.kubernetes.io/last-applied-configuration";
 const [CHECK_MILLIS, LONGEST_CHECK_MILLIS] = [1_000, 60_000];
 /** Upstream's `namespaceDeletionGracePeriod`. */
 const GRACE_MILLIS = 5_000;
+/** The API server holds all Events of a request in memory, and each pod has five. */
+const EVENTS_PER_REQUEST = 5_000;
 
 /** The row of run.ts. */
 export function namespaceController(kinds: ServedKinds): KindsController {
@@ -155,7 +157,12 @@ function conclude(context: Context, left: readonly Remainder[]): Action[] {
     );
     return [...report, { kind: "requeue", afterMillis }];
   }
-  const clearEvents: Action = { kind: "deleteCollection", resource: events, namespace: key };
+  const clearEvents: Action = {
+    kind: "deleteCollection",
+    resource: events,
+    namespace: key,
+    limit: EVENTS_PER_REQUEST,
+  };
   // The status is written first and arrives as a change; the next write must be based on the stored
   // version.
   if (report.length > 0) return [clearEvents, ...report];
