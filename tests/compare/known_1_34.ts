@@ -134,6 +134,18 @@ export const SINCE_1_34: readonly Known[] = [
     ),
   },
   {
+    reason: "1.37 responds with a Status to the deletion of a DeviceTaintRule",
+    step: /^lives \S+devicetaintrules: delete(, dry run| \{"gracePeriodSeconds":0\})$/,
+    path: /^body\./,
+    holds: anyOf(
+      changed("DeviceTaintRule", "Status"),
+      changed("resource.k8s.io/v1", "v1"),
+      changed(undefined, "Success"),
+      changed(undefined, { name: "least", group: "resource.k8s.io", kind: "devicetaintrules" }),
+      (theirs, ours) => theirs !== undefined && ours === undefined,
+    ),
+  },
+  {
     reason: "1.37 has a default for preventPodSchedulingIfMissing, and the condition Unused",
     step: /^outgoing (admission of kinds|objects for CSI.*: bound claim)/,
     path: /(f:preventPodSchedulingIfMissing|^status\.conditions)$/,

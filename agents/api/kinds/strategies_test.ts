@@ -63,7 +63,7 @@ apiservices.apiregistration.k8s.io: version
 flowschemas.flowcontrol.apiserver.k8s.io: counted
 prioritylevelconfigurations.flowcontrol.apiserver.k8s.io: counted
 deviceclasses.resource.k8s.io: object counted
-devicetaintrules.resource.k8s.io: version object counted
+devicetaintrules.resource.k8s.io: version counted
 resourceclaims.resource.k8s.io: object
 resourceclaimtemplates.resource.k8s.io: object
 resourceslices.resource.k8s.io: object counted

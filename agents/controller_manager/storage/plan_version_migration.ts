@@ -70,17 +70,20 @@ function planVersionMigration(key: string, input: PlanInput, kinds: ServedKinds)
   const name = group === "" ? plural : `${plural}.${group}`;
   const definition = view.get(customResourceDefinitions, { name });
   const context = { ...input, migration, name, definition };
+  if (!has("Running")) {
+    // The status arrives as a change, and the next plan continues from there.
+    const message = `Migration ${key} is running`;
+    const running = { status: "True", reason: "MigrationRunning", message } as const;
+    return inOrder(markDefinition(context, running), [report(context, [RUNNING])]);
+  }
   const resource = kinds.named(name);
   if (resource === undefined || resource.storedAs !== undefined) {
     const ageMillis = nowMillis - (parseMillis(migration.metadata.creationTimestamp) ?? 0);
     if (ageMillis < TIMEOUT_MILLIS) return [{ kind: "requeue", afterMillis: CHECK_MILLIS }];
-    return [report(context, [COMPLETED, ending(`no resource ${name}`)])];
+    const end = report(context, [COMPLETED, ending(`no resource ${name}`)]);
+    return inOrder(finishDefinition(context, false), [end]);
   }
-  if (has("Running")) return [step(context, { resource, from: "" }, 0)];
-  // The status arrives as a change, and the next plan continues from there.
-  const message = `Migration ${key} is running`;
-  const running = { status: "True", reason: "MigrationRunning", message } as const;
-  return inOrder(markDefinition(context, running), [report(context, [RUNNING])]);
+  return [step(context, { resource, from: "" }, 0)];
 }
 
 /** @param before objects that earlier steps have written */

@@ -79,9 +79,10 @@ Deno.test("a StorageVersionMigration runs once, and fails if the resource does n
     [migration({ resource: "secrets" }, 0, "Running"), ["call"]],
     [migration({ resource: "secrets" }, 0, "Running", "Succeeded"), []],
     [migration({ resource: "secrets" }, 0, "Failed"), []],
-    [migration({ resource: "widgets" }, 59), ["requeue"]],
-    [migration({ resource: "widgets" }, 60), ["Failed"]],
-    [migration({ resource: "jobs", group: "apps" }, 60), ["Failed"]],
+    [migration({ resource: "widgets" }), ["Running"]],
+    [migration({ resource: "widgets" }, 59, "Running"), ["requeue"]],
+    [migration({ resource: "widgets" }, 60, "Running"), ["Failed"]],
+    [migration({ resource: "jobs", group: "apps" }, 60, "Running"), ["Failed"]],
   ];
   for (const [object, actions] of cases) {
     assert.deepEqual(plan(object), actions, JSON.stringify(object));

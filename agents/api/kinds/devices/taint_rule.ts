@@ -49,7 +49,6 @@ function validate(draft: KubeObject): FieldError[] {
 
 export const taintRuleRules: Rules = {
   allowUnconditionalUpdate: false,
-  returnDeletedObject: true,
   setDefaults,
   prepareForCreate: (draft, context) => {
     draft.status = {};

@@ -70,7 +70,7 @@ export const versionMigrationRules: Rules = {
   validateUpdate,
   validateStatusUpdate,
   columns: [
-    nameColumn,
+    { ...nameColumn, format: "" },
     column("Resource", "Resource whose objects are rewritten.", resourceCell),
     column(
       "Status",
