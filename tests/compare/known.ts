@@ -22,6 +22,12 @@ const sameCausesBut = (pattern: RegExp, by: string) => (theirs: Json, ours: Json
   return lists[0] === lists[1];
 };
 
+/** Checks that the causes differ only in those that match the pattern. */
+const sameCausesWithout = (pattern: RegExp) => (theirs: Json, ours: Json): boolean => {
+  const others = (causes?: string[]) => (causes ?? []).filter((cause) => !pattern.test(cause));
+  return others(theirs).join() === others(ours).join();
+};
+
 /** Balsa does this on purpose, or the result is the same for a client. */
 const CHOSEN: readonly Known[] = [
   {
@@ -149,6 +155,46 @@ const CHOSEN: readonly Known[] = [
     step: /updates nodes: .*spec\.taints/,
   },
   {
+    reason: "Balsa rejects the claims of a PodGroup, which upstream drops without a feature gate",
+    step: /\/(podgroups|workloads): .*\.resourceClaims/,
+    path: /^(code|reason|body)$/,
+    holds: (theirs, ours) =>
+      ours === 422 ? theirs < 300 : theirs === undefined ? ours === "Invalid" : ours === undefined,
+  },
+  {
+    reason: "Balsa rejects the claims of a PodGroup, which upstream drops without a feature gate",
+    step: /\/(podgroups|workloads): .*\.resourceClaims/,
+    path: /^causes$/,
+    holds: sameCausesWithout(/\.resourceClaims FieldValueForbidden$/),
+  },
+  {
+    reason: "an update of a PodGroup can omit the priority that admission has set, as a pod's can",
+    step: /updates \S+\/podgroups: .*spec(\.priority)? = /,
+    path: /^causes$/,
+    // A step can set claims too.
+    holds: sameCausesWithout(/^spec\.(priority \w+Invalid|resourceClaims \w+Forbidden)$/),
+  },
+  {
+    reason: "upstream counts a generation for a disabled field that it then drops " +
+      "(PrepareForUpdate in pkg/registry/resource/resourceslice/strategy.go)",
+    step: /updates \S+\/resourceslices: .*spec\.(skipNodeOperations|partitionTypeAttribute)/,
+    path: /^body\.metadata\.generation$/,
+    holds: (theirs, ours) => theirs === ours + 1,
+  },
+  {
+    reason: "upstream drops the disabled field `user` from only one member of a projected source " +
+      "that has several, and validates it in the others (pkg/api/pod/util.go)",
+    step: /pods: .*\.projected\.sources\.0\.\S+\.user = -1/,
+    path: /^causes$/,
+    holds: sameCausesWithout(/\.user FieldValueInvalid$/),
+  },
+  {
+    reason: "for a pod with unbound claims, upstream appends an internal error instead of the " +
+      "result of preemption (PostFilter in pkg/scheduler/framework/plugins/dynamicresources)",
+    step: /^(controllers|manifests) /,
+    path: /Scheduled\]\.message .* immediate PersistentVolumeClaims\. (not found"$|preemption: )/,
+  },
+  {
     reason: "Balsa redirects a browser from / to its web UI",
     step: /^formats text\/html: \/$/,
   },
@@ -166,6 +212,11 @@ const CHOSEN: readonly Known[] = [
 
 /** The two clusters are configured differently, or the response depends on timing. */
 const CIRCUMSTANCES: readonly Known[] = [
+  {
+    reason: "the programs are other builds",
+    step: /GET \/version$/,
+    path: /^body\.(git\w+|buildDate|goVersion|compiler|platform)$/,
+  },
   {
     reason: "the components of the real cluster listen on other ports than upstream expects",
     step: /componentstatuses/,

@@ -90,9 +90,10 @@ export const SINCE_1_34: readonly Known[] = [
     holds: anyOf(changed(403, 201), changed("Forbidden", undefined), changed(undefined, "Pod")),
   },
   {
-    reason: "1.37 is another version, and the programs are other builds",
+    reason: "1.37 is three releases later",
     step: /GET \/version$/,
-    path: /^body\.(\w*[mM]inor|git\w+|buildDate|goVersion|compiler|platform)$/,
+    path: /^body\.\w*[mM]inor$/,
+    holds: (theirs, ours) => Number(ours) === Number(theirs) + 3,
   },
   {
     reason: "1.37 no longer has the column Secrets of ServiceAccounts",

@@ -17,6 +17,8 @@ import { type ClusterOptions, joinClusters, startClusters } from "./servers.ts";
 import { SHORT_SUITES, SUITES, SUITES_OF_1_34 } from "./suites.ts";
 
 const DAY_MINUTES = 24 * 60;
+/** Controllers of both clusters write at other moments, so a case can differ by chance. */
+export const REPEATS = 2;
 
 /** Keeps both clusters running until a signal ends them. */
 export async function serve(options?: ClusterOptions): Promise<void> {
@@ -119,6 +121,7 @@ async function main(): Promise<number> {
       minutes: Number(values.minutes),
       recording: values.recording,
       isStrict: values.strict,
+      repeats: values.strict ? 0 : REPEATS,
       log: console.log,
     });
     console.log(report(tally));

@@ -8,6 +8,8 @@ import type { Step } from "./session.ts";
 
 /** Every run has other namespaces. */
 const NAMESPACE = "{recorded namespace}";
+/** As the data of a Secret. */
+const ENCODED_NAMESPACE = "{recorded namespace in base64}";
 
 export interface Recording {
   readonly directory: string;
@@ -24,7 +26,9 @@ function fileOf({ directory, key }: Recording): string {
 export async function readSteps(recording: Recording): Promise<Step[] | undefined> {
   try {
     const text = await Deno.readTextFile(fileOf(recording));
-    return parseExactJson(text.replaceAll(NAMESPACE, recording.namespace));
+    const { namespace } = recording;
+    const named = text.replaceAll(NAMESPACE, namespace);
+    return parseExactJson(named.replaceAll(ENCODED_NAMESPACE, btoa(namespace)));
   } catch (error) {
     if (error instanceof Deno.errors.NotFound) return undefined;
     throw error;
@@ -32,7 +36,9 @@ export async function readSteps(recording: Recording): Promise<Step[] | undefine
 }
 
 export async function writeSteps(recording: Recording, steps: readonly Step[]): Promise<void> {
-  const text = JSON.stringify(steps).replaceAll(recording.namespace, NAMESPACE);
+  const { namespace } = recording;
+  const named = JSON.stringify(steps).replaceAll(namespace, NAMESPACE);
+  const text = named.replaceAll(btoa(namespace), ENCODED_NAMESPACE);
   await Deno.mkdir(recording.directory, { recursive: true });
   await Deno.writeTextFile(fileOf(recording), text, { mode: 0o600 });
 }

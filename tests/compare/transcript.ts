@@ -60,7 +60,10 @@ export async function writtenCases(isWanted: (file: string) => boolean): Promise
         const [text, value] = typeof step === "string" ? [step] : Object.entries(step)[0];
         return { text, value };
       });
-      const runsAlone = parsed.some(({ text }) => CHANGES_NODES.test(text));
+      // A default PriorityClass would be given to the pods of other cases.
+      const runsAlone = parsed.some(({ text, value }) =>
+        CHANGES_NODES.test(text) || value?.globalDefault === true
+      );
       cases.push({ name, runsAlone, run: (session) => playSteps(session, parsed) });
     }
   }

@@ -68,8 +68,32 @@ const autoscaler = (spec: Json) => ({
   },
 });
 const AUTOSCALERS = "/apis/autoscaling/v2/namespaces/default/horizontalpodautoscalers";
+const LEVELS = "/apis/flowcontrol.apiserver.k8s.io/v1/prioritylevelconfigurations";
+const forbidden = (path: string) => `${path} FieldValueForbidden`;
+const level = (spec: object) => ({ ...metadata({}), spec });
+const constrained = (constraint: object) => ({
+  ...metadata({}),
+  spec: { devices: { constraints: [constraint] } },
+});
 
 const CREATED: readonly Row[] = [
+  [LEVELS, level({}), 422, [required("spec.type")]],
+  [LEVELS, level({ type: "a", limited: {}, exempt: {} }), 422, [
+    forbidden("spec.exempt"),
+    forbidden("spec.limited"),
+    required("spec.limited.limitResponse.type"),
+    "spec.type FieldValueNotSupported",
+  ]],
+  [LEVELS, level({ type: "Limited", limited: { limitResponse: { queuing: {} } } }), 422, [
+    forbidden("spec.limited.limitResponse.queuing"),
+    required("spec.limited.limitResponse.type"),
+  ]],
+  [
+    group("resource.k8s.io", "resourceclaims"),
+    constrained({ matchAttribute: "a.b/c", distinctAttribute: "" }),
+    422,
+    [invalid("spec.devices.constraints[0].distinctAttribute")],
+  ],
   [core("configmaps"), metadata(owner), 422, [required("metadata.ownerReferences[0].uid")]],
   [core("configmaps"), metadata({ finalizers: ["a"] }), 422, [invalid("metadata.finalizers[0]")]],
   [LEASES, metadata({ finalizers: ["a"] }), 201],
@@ -169,6 +193,20 @@ Deno.test("create: status codes and causes match upstream's", async () => {
       const { status, json } = await api.ask("POST", `${path}?dryRun=All`, body);
       const response = { code: status, causes: causesOf(json) };
       assert.deepEqual(response, { code, causes }, `${path} ${JSON.stringify(body)}`);
+    }
+  });
+});
+
+Deno.test("pod: a claim template without a spec is rejected alike when it is sent again", async () => {
+  await withApi(async (api) => {
+    const pod = imagePod({ image: undefined, ephemeral: { volumeClaimTemplate: {} } });
+    const at = "spec.volumes[0].ephemeral.volumeClaimTemplate.spec";
+    const expected = [required(`${at}.accessModes`), required(`${at}.resources[storage]`)];
+    // A repeated volume is shared and frozen, also by pods with other lists of volumes.
+    for (const name of ["a", "a", "a", "b", "c"]) {
+      const volumes = [...pod.spec.volumes, { name }];
+      const { json } = await api.ask("POST", core("pods"), { ...pod, spec: { ...pod.spec, volumes } });
+      assert.deepEqual(causesOf(json), expected, json.message);
     }
   });
 });

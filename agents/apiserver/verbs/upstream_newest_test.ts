@@ -149,3 +149,20 @@ apiTest("a mutating policy sees the time of a new DeviceTaintRule", async (api) 
   const { json } = await api.ask("POST", rules, { metadata, spec });
   assert.equal(json.spec.taint.value, "seen");
 });
+
+apiTest("the rejected change of a PodGroup or Workload has no causes inside it", async (api) => {
+  const root = "/apis/scheduling.k8s.io/v1beta1/namespaces/default";
+  const metadata = { name: "a" };
+  const group = { schedulingPolicy: { basic: {} } };
+  await create(api, `${root}/podgroups`, { metadata, spec: group });
+  const reference = { spec: { workloadRef: {} } };
+  assert.deepEqual(await causesOfPatch(api, `${root}/podgroups/a`, reference), [
+    "spec.workloadRef Invalid",
+  ]);
+  const withTemplate = (name: string) => ({ spec: { podGroupTemplates: [{ name, ...group }] } });
+  await create(api, `${root}/workloads`, { metadata, ...withTemplate("t") });
+  assert.deepEqual(await causesOfPatch(api, `${root}/workloads/a`, withTemplate("A_b!")), [
+    "spec.podGroupTemplates Forbidden",
+    "spec.podGroupTemplates[0] Forbidden",
+  ]);
+});

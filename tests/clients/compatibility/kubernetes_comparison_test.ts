@@ -1,11 +1,8 @@
 /** Tests of a fixed part of `tests/compare/`: Balsa's responses match those of Kubernetes. */
 import assert from "node:assert/strict";
-import { playSuites, report } from "../../compare/main.ts";
+import { playSuites, REPEATS, report } from "../../compare/main.ts";
 import { startClusters } from "../../compare/servers.ts";
 import { systemTest } from "../../system/tools.ts";
-
-/** Controllers of both clusters write at other moments, so a case can differ by chance. */
-const REPEATS = 2;
 
 systemTest(
   "responses, objects and warnings match those of Kubernetes",

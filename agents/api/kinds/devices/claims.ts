@@ -137,19 +137,16 @@ function validateConstraint(
 ): void {
   const { requests = [], matchAttribute, distinctAttribute } = constraint;
   validateNames(problems, `${at}.requests`, requests, known);
-  const attribute = matchAttribute ?? distinctAttribute;
-  if (attribute === undefined) {
+  if (matchAttribute === undefined && distinctAttribute === undefined) {
     const detail = 'exactly one of "matchAttribute" or "distinctAttribute" is required';
     return problems.required(at, detail);
   }
-  const field = matchAttribute === undefined ? "distinctAttribute" : "matchAttribute";
-  validateProperty(problems, `${at}.${field}`, attribute);
-  if (!attribute.includes("/")) {
-    problems.invalid(
-      `${at}.${field}`,
-      attribute,
-      "a fully qualified name must be a domain and a name separated by a slash",
-    );
+  for (const [field, attribute] of Object.entries({ matchAttribute, distinctAttribute })) {
+    if (attribute === undefined) continue;
+    validateProperty(problems, `${at}.${field}`, attribute);
+    if (attribute.includes("/")) continue;
+    const detail = "a fully qualified name must be a domain and a name separated by a slash";
+    problems.invalid(`${at}.${field}`, attribute, detail);
   }
 }
 

@@ -402,7 +402,8 @@ function validateUpdate(draft: KubeObject, old: KubeObject): FieldError[] {
   if (isConditionTrue(status?.conditions, "Established")) {
     problems.immutable("spec.scope", now?.scope, before?.scope);
     problems.immutable("spec.names.kind", now?.names?.kind, before?.names?.kind);
-    if (hasInvalidBundle(now) && !hasInvalidBundle(before)) {
+    const usesWebhook = now?.conversion?.strategy === "Webhook";
+    if (usesWebhook && hasInvalidBundle(now) && !hasInvalidBundle(before)) {
       const { caBundle } = now.conversion!.webhook!.clientConfig!;
       const detail = "unable to load root certificates: the bundle has no valid PEM certificate";
       problems.invalid("spec.conversion.webhookClientConfig.caBundle", caBundle, detail);

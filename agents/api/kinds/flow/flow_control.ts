@@ -315,18 +315,26 @@ function validateLimited(
     const detail = "if specified, must be a non-negative integer";
     problems.invalid(`${at}.borrowingLimitPercent`, percent, detail);
   }
-  const { type = "", queuing } = limitResponse ?? {};
+  const { type, queuing } = limitResponse ?? {};
   const path = `${at}.limitResponse`;
-  if (type === "Reject") {
-    if (queuing === undefined) return;
+  if (type) problems.supported(`${path}.type`, type, ["Queue", "Reject"]);
+  if (type === "Queue" && queuing !== undefined) {
+    validateQueuing(problems, `${path}.queuing`, queuing);
+  }
+}
+
+/** The rules that upstream declares at single fields. They apply to a level of any type. */
+function validateResponse(problems: Problems, level: LimitedPriorityLevelConfiguration): void {
+  const { type, queuing } = level.limitResponse ?? {};
+  const path = "spec.limited.limitResponse";
+  if (!type) problems.required(`${path}.type`);
+  if (type === "Queue" && queuing === undefined) {
+    const detail = "must not be empty if limited.limitResponse.type is Limited";
+    problems.required(`${path}.queuing`, detail);
+  } else if (type !== "Queue" && queuing !== undefined) {
     const detail = "must be nil if limited.limitResponse.type is not Limited";
     problems.forbidden(`${path}.queuing`, detail);
-  } else if (type === "Queue") {
-    if (queuing === undefined) {
-      const detail = "must not be empty if limited.limitResponse.type is Limited";
-      problems.required(`${path}.queuing`, detail);
-    } else validateQueuing(problems, `${path}.queuing`, queuing);
-  } else problems.notSupported(`${path}.type`, type, ["Queue", "Reject"]);
+  }
 }
 
 function validateLevel(draft: KubeObject): FieldError[] {
@@ -337,19 +345,19 @@ function validateLevel(draft: KubeObject): FieldError[] {
     const detail = "must be 'Exempt' if and only if `name` is 'exempt'";
     problems.invalid("spec.type", type, detail);
   }
-  if (type === "Exempt") {
-    if (limited !== undefined) {
-      problems.forbidden("spec.limited", "must be nil if the type is not Limited");
-    }
-    if (exempt !== undefined) validateShares(problems, "spec.exempt", exempt);
-  } else if (type === "Limited") {
-    if (exempt !== undefined) {
-      problems.forbidden("spec.exempt", "must be nil if the type is Limited");
-    }
+  problems.oneOf("spec.type", type, ["Exempt", "Limited"]);
+  if (exempt !== undefined) {
+    if (type === "Exempt") validateShares(problems, "spec.exempt", exempt);
+    else problems.forbidden("spec.exempt", "must be nil if the type is not Exempt");
+  }
+  if (type === "Limited") {
     if (limited === undefined) {
       problems.required("spec.limited", "must not be empty when type is Limited");
     } else validateLimited(problems, "spec.limited", limited);
-  } else problems.notSupported("spec.type", type, ["Exempt", "Limited"]);
+  } else if (limited !== undefined) {
+    problems.forbidden("spec.limited", "must be nil if the type is not Limited");
+  }
+  if (limited !== undefined) validateResponse(problems, limited);
   const fixed = MANDATORY_LEVELS.get(metadata.name ?? "");
   if (fixed !== undefined && !semanticEqual({ ...spec, exempt: fixed.exempt ?? exempt }, fixed)) {
     const except = fixed.exempt === undefined ? "" : " except the 'spec.exempt' field";

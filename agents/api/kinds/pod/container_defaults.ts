@@ -93,9 +93,8 @@ export function setVolumeDefaults(volume: Volume): void {
       ? "Always"
       : "IfNotPresent";
   }
-  if (volume.ephemeral?.volumeClaimTemplate?.spec) {
-    volume.ephemeral.volumeClaimTemplate.spec.volumeMode ??= "Filesystem";
-  }
+  const template = volume.ephemeral?.volumeClaimTemplate;
+  if (template) (template.spec ??= {}).volumeMode ??= "Filesystem";
   if (volume.projected) {
     volume.projected.defaultMode ??= FILE_MODE;
     for (const source of volume.projected.sources ?? []) {

@@ -120,7 +120,14 @@ export function requireName(
   else problems.checkName(path, value, check);
 }
 
-function validate(draft: KubeObject): FieldError[] {
+/** As upstream, omits the errors inside a field whose change is rejected as a whole. */
+export function outsideOf(rejected: readonly string[], errors: FieldError[]): FieldError[] {
+  return errors.filter(({ path }) =>
+    !rejected.some((field) => path.startsWith(`${field}.`) || path.startsWith(`${field}[`))
+  );
+}
+
+function validate(draft: KubeObject, old?: KubeObject): FieldError[] {
   const problems = new Problems();
   const { spec } = draft as PodGroup;
   if (spec?.workloadRef) {
@@ -129,7 +136,8 @@ function validate(draft: KubeObject): FieldError[] {
     requireName(problems, "spec.workloadRef.templateName", templateName, checkDns1123Label);
   }
   validateGroupFields(problems, "spec", spec ?? {});
-  return problems.errors;
+  const rejected = old === undefined ? [] : validateUpdate(draft, old);
+  return outsideOf(rejected.map(({ path }) => path), problems.errors);
 }
 
 function validateUpdate(draft: KubeObject, old: KubeObject): FieldError[] {

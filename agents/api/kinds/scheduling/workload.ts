@@ -9,11 +9,19 @@ import type { PodGroupTemplate, Workload } from "../../schema/generated/scheduli
 import { ageColumn, nameColumn } from "../columns.ts";
 import { tooMany } from "../devices/requests.ts";
 import { Problems } from "../problems.ts";
-import { requireName, validateGroupChange, validateGroupFields } from "./pod_group.ts";
+import { outsideOf, requireName, validateGroupChange, validateGroupFields } from "./pod_group.ts";
 
 const MAX_TEMPLATES = 8;
+const TEMPLATES = "spec.podGroupTemplates";
 
-function validate(draft: KubeObject): FieldError[] {
+function validate(draft: KubeObject, old?: KubeObject): FieldError[] {
+  const rejected = old === undefined ? [] : validateUpdate(draft, old);
+  // An added or removed template rejects the whole list.
+  const fields = rejected.map(({ type, path }) => type === "forbidden" ? TEMPLATES : path);
+  return outsideOf(fields, validateSpec(draft));
+}
+
+function validateSpec(draft: KubeObject): FieldError[] {
   const problems = new Problems();
   const { spec } = draft as Workload;
   const controllerRef = spec?.controllerRef;
@@ -25,12 +33,13 @@ function validate(draft: KubeObject): FieldError[] {
     requireName(problems, `${at}.kind`, kind, checkPathSegment);
     requireName(problems, `${at}.name`, name, checkPathSegment);
   }
-  const path = "spec.podGroupTemplates";
-  if (podGroupTemplates.length === 0) problems.required(path);
-  if (tooMany(problems, path, podGroupTemplates.length, MAX_TEMPLATES)) return problems.errors;
+  if (podGroupTemplates.length === 0) {
+    problems.invalid("spec", "", "must specify one of: `podGroupTemplates`");
+  }
+  if (tooMany(problems, TEMPLATES, podGroupTemplates.length, MAX_TEMPLATES)) return problems.errors;
   const names = new Set<string>();
   podGroupTemplates.forEach((template, index) => {
-    const at = `${path}[${index}]`;
+    const at = `${TEMPLATES}[${index}]`;
     const { name } = template;
     if (names.has(name)) problems.duplicate(at, name);
     names.add(name);
@@ -54,16 +63,15 @@ function validateTemplateChange(
 function validateUpdate(draft: KubeObject, old: KubeObject): FieldError[] {
   const problems = new Problems();
   problems.immutable("spec.controllerRef", draft.spec?.controllerRef, old.spec?.controllerRef);
-  const path = "spec.podGroupTemplates";
   const templates = (draft as Workload).spec?.podGroupTemplates ?? [];
   const before = (old as Workload).spec?.podGroupTemplates ?? [];
   templates.forEach((template, index) => {
     const same = before.find(({ name }) => name === template.name);
-    if (same === undefined) problems.forbidden(`${path}[${index}]`, "item may not be added");
-    else validateTemplateChange(problems, `${path}[${index}]`, template, same);
+    if (same === undefined) problems.forbidden(`${TEMPLATES}[${index}]`, "item may not be added");
+    else validateTemplateChange(problems, `${TEMPLATES}[${index}]`, template, same);
   });
   if (before.some((one) => !templates.some(({ name }) => name === one.name))) {
-    problems.forbidden(path, "item may not be removed");
+    problems.forbidden(TEMPLATES, "item may not be removed");
   }
   return problems.errors;
 }
