@@ -70,21 +70,37 @@ const autoscaler = (spec: Json) => ({
 const AUTOSCALERS = "/apis/autoscaling/v2/namespaces/default/horizontalpodautoscalers";
 const LEVELS = "/apis/flowcontrol.apiserver.k8s.io/v1/prioritylevelconfigurations";
 const forbidden = (path: string) => `${path} FieldValueForbidden`;
-const level = (spec: object) => ({ ...metadata({}), spec });
-const constrained = (constraint: object) => ({
-  ...metadata({}),
-  spec: { devices: { constraints: [constraint] } },
-});
+const withSpec = (spec: object) => ({ ...metadata({}), spec });
+const constrained = (constraint: object) => withSpec({ devices: { constraints: [constraint] } });
 
 const CREATED: readonly Row[] = [
-  [LEVELS, level({}), 422, [required("spec.type")]],
-  [LEVELS, level({ type: "a", limited: {}, exempt: {} }), 422, [
+  [
+    group("apps", "statefulsets"),
+    withSpec({
+      selector: { matchLabels: { "!": "" } },
+      template: { spec: { activeDeadlineSeconds: 1 } },
+    }),
+    422,
+    [
+      invalid("spec.selector"),
+      invalid("spec.selector.matchLabels"),
+      forbidden("spec.template.spec.activeDeadlineSeconds"),
+    ],
+  ],
+  [
+    DEFINITIONS,
+    definition({ $ref: "a", "x-kubernetes-validations": [{ rule: "true", fieldPath: ".a" }] }),
+    422,
+    [forbidden("spec.validation.openAPIV3Schema.$ref")],
+  ],
+  [LEVELS, withSpec({}), 422, [required("spec.type")]],
+  [LEVELS, withSpec({ type: "a", limited: {}, exempt: {} }), 422, [
     forbidden("spec.exempt"),
     forbidden("spec.limited"),
     required("spec.limited.limitResponse.type"),
     "spec.type FieldValueNotSupported",
   ]],
-  [LEVELS, level({ type: "Limited", limited: { limitResponse: { queuing: {} } } }), 422, [
+  [LEVELS, withSpec({ type: "Limited", limited: { limitResponse: { queuing: {} } } }), 422, [
     forbidden("spec.limited.limitResponse.queuing"),
     required("spec.limited.limitResponse.type"),
   ]],

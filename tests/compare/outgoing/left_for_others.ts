@@ -87,7 +87,10 @@ async function provideVolume(session: Session): Promise<void> {
       csi: { driver: DRIVER, volumeHandle: name },
     },
   });
-  await note("bound claim", ofClaim, ({ status }) => status.phase === "Bound");
+  // The condition Unused follows the binding, except in 1.34.
+  const isSettled = ({ status }: Json) =>
+    status.phase === "Bound" && (session.peer.isEarlier || status.conditions !== undefined);
+  await note("bound claim", ofClaim, isSettled);
   await note("bound volume", `persistentvolumes/${name}`, ({ status }) => status.phase === "Bound");
   const annotations = { "volumes.kubernetes.io/controller-managed-attach-detach": "true" };
   await create(session, "nodes", { metadata: { name, annotations } });

@@ -4,7 +4,7 @@
  *     deno run -A tests/compare/outgoing/main.ts [--case TEXT] [--strict] [--programs DIRECTORY]
  */
 import { parseArgs } from "node:util";
-import { report } from "../main.ts";
+import { REPEATS, report } from "../main.ts";
 import { newTally, play, type PlayOptions, type Tally } from "../play.ts";
 import { startClusters } from "../servers.ts";
 import { ADMISSION_CASES } from "./admission.ts";
@@ -45,7 +45,7 @@ if (import.meta.main) {
   } as const;
   const { values } = parseArgs({ args: Deno.args, options });
   const tally = await compareOutgoing(
-    { selection: values, isStrict: values.strict },
+    { selection: values, isStrict: values.strict, repeats: values.strict ? 0 : REPEATS },
     values.programs,
   );
   console.log(report(tally));

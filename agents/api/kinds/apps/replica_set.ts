@@ -17,6 +17,10 @@ import { Problems } from "../problems.ts";
 
 import { type ReplicaCounts, validateReplicaCounts } from "../replica_counts.ts";
 
+/** The kind that owns the pods, by the word for its controller in messages. */
+const KINDS = { deployment: "ReplicaSet", statefulset: "StatefulSet", daemonset: "DaemonSet" };
+type Word = keyof typeof KINDS;
+
 /** A selector as kubectl prints it. */
 export function selectorCell(object: KubeObject): string {
   return formatLabelSelector(fromLabelSelector(object.spec?.selector) ?? []) || "<none>";
@@ -31,7 +35,7 @@ export function selectorCell(object: KubeObject): string {
 export function validateSelectorAndTemplate(
   problems: Problems,
   spec: { readonly selector?: LabelSelector; readonly template?: PodTemplateSpec },
-  word: "deployment" | "statefulset" | "daemonset",
+  word: Word,
   old?: KubeObject,
 ): void {
   const { selector, template = {} } = spec;
@@ -46,7 +50,9 @@ export function validateSelectorAndTemplate(
   }
   const labels = template.metadata?.labels ?? {};
   if (isMalformed && !isDaemonSet) {
-    return problems.invalid("spec.selector", selector, "invalid label selector");
+    problems.invalid("spec.selector", selector, "invalid label selector");
+    if (word === "statefulset") validateLifetime(problems, template, word);
+    return;
   }
   // An absent selector matches no pods, not even those of the template.
   if (!isMalformed && (selector === undefined || !matchesLabelSelector(selector, labels))) {
@@ -57,6 +63,11 @@ export function validateSelectorAndTemplate(
     );
   }
   if (template !== old?.spec?.template) validatePodTemplate(problems, "spec.template", template);
+  validateLifetime(problems, template, word);
+}
+
+/** The pods of these controllers run until they are deleted. */
+function validateLifetime(problems: Problems, template: PodTemplateSpec, word: Word): void {
   const { restartPolicy, activeDeadlineSeconds } = template.spec ?? {};
   if (restartPolicy !== "Always") {
     problems.notSupported("spec.template.spec.restartPolicy", restartPolicy, ["Always"]);
@@ -64,7 +75,7 @@ export function validateSelectorAndTemplate(
   if (activeDeadlineSeconds !== undefined) {
     problems.forbidden(
       "spec.template.spec.activeDeadlineSeconds",
-      `activeDeadlineSeconds in ReplicaSet is not Supported`,
+      `activeDeadlineSeconds in ${KINDS[word]} is not Supported`,
     );
   }
 }

@@ -42,7 +42,13 @@ const ROOT_FIELDS = [
   "XValidations",
 ];
 
-export function validateRules(problems: Problems, at: string, schema: JSONSchemaProps): void {
+/** @param isSupported false if the schema has an unsupported field; paths are not resolved then */
+export function validateRules(
+  problems: Problems,
+  at: string,
+  schema: JSONSchemaProps,
+  isSupported: boolean,
+): void {
   (schema["x-kubernetes-validations"] ?? []).forEach((item, index) => {
     const { rule = "", message = "", messageExpression = "", reason, fieldPath = "" } = item;
     const path = `${at}.x-kubernetes-validations[${index}]`;
@@ -65,7 +71,7 @@ export function validateRules(problems: Problems, at: string, schema: JSONSchema
     const place = `${path}.fieldPath`;
     if (fieldPath.trim() === "") problems.invalid(place, fieldPath, NOT_BLANK);
     if (LINE_BREAK.test(fieldPath)) problems.invalid(place, fieldPath, NO_BREAKS);
-    if (findField(schema, fieldPath, true).kind === "invalid") {
+    if (isSupported && findField(schema, fieldPath, true).kind === "invalid") {
       problems.invalid(place, fieldPath, "must be a valid path");
     }
   });

@@ -120,7 +120,8 @@ function validateAnywhere(
 ): void {
   const { type, pattern, additionalProperties } = schema;
   const problems = findings.general;
-  findings.unsupported ??= unsupportedField(schema);
+  const unsupported = unsupportedField(schema);
+  findings.unsupported ??= unsupported;
   for (const field of UNSUPPORTED) {
     const value = schema[field];
     // Upstream has pointers and maps for these, which an empty value sets.
@@ -160,7 +161,7 @@ function validateAnywhere(
     problems.invalid(path, false, "must be true or undefined");
   }
   validateList(problems, at, schema);
-  validateRules(problems, at, schema);
+  validateRules(problems, at, schema, unsupported === undefined);
 }
 
 function unsupportedField(schema: JSONSchemaProps): string | undefined {
