@@ -86,7 +86,7 @@ export const FAILURES: readonly Failure[] = [
       theirs.code === 500 && /^failed to prune fields: .*missing metadata in conv/.test(message),
   },
   {
-    reason: "1.34 makes a list or map null if an apply removes its last item, and rejects that",
+    reason: "upstream makes a list or map null if an apply removes its last item, and rejects that",
     codes: [200],
     holds: ({ theirs, message }) =>
       theirs.code === 422 &&
@@ -95,18 +95,21 @@ export const FAILURES: readonly Failure[] = [
   },
 ];
 
-export const DROPPED = "upstream drops managers if the version of one was removed";
+export const DROPPED = "upstream stops tracking managers if the version of one was removed";
 
 /**
- * True if this is the only difference. An update drops all managers. A Scale drops those of that
- * version, and records no new one if the replica count is then without a manager.
+ * True if this is the only difference. An update leaves all managers as they were; in 1.34 it drops
+ * them. A Scale drops those of that version, and records no new one if the replica count is then
+ * without a manager.
+ * @param isEarlier true if the peer is Kubernetes 1.34
  */
-export function hasDroppedManagers(compared: Compared): boolean {
-  const { theirs, ours } = compared;
+export function hasDroppedManagers(compared: Compared, isEarlier: boolean): boolean {
+  const { theirs, ours, before } = compared;
+  const afterUpdate = isEarlier ? [] : Object.entries(before?.managers ?? {});
   const others = Object.entries(ours.managers ?? {}).filter(([id]) => !/\/v1\b/.test(id));
   const ofCount = [{ "f:spec": { [`f:${nameIn(compared.release, "v2", "size")}`]: {} } }];
   const results = ours.object?.scale === undefined
-    ? [[]]
+    ? [afterUpdate]
     : [others, others.filter(([, fields]) => !equalJson(fields, ofCount))];
   return hasRemovedVersion(compared) &&
     results.some((kept) =>

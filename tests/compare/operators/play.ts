@@ -237,7 +237,7 @@ async function playRequest(life: Life, sequence: Sequence, release: Release, req
   const compared = { theirs, ours, message, before, release };
   if (isReordered && isOnlyWritten(compared)) return explain(REORDERED);
   sequence.isOver = true;
-  if (hasDroppedManagers(compared)) {
+  if (hasDroppedManagers(compared, peers.kubernetes.isEarlier)) {
     tally.shortened++;
     return explain(DROPPED);
   }
