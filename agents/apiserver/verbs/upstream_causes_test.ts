@@ -221,7 +221,10 @@ Deno.test("pod: a claim template without a spec is rejected alike when it is sen
     // A repeated volume is shared and frozen, also by pods with other lists of volumes.
     for (const name of ["a", "a", "a", "b", "c"]) {
       const volumes = [...pod.spec.volumes, { name }];
-      const { json } = await api.ask("POST", core("pods"), { ...pod, spec: { ...pod.spec, volumes } });
+      const { json } = await api.ask("POST", core("pods"), {
+        ...pod,
+        spec: { ...pod.spec, volumes },
+      });
       assert.deepEqual(causesOf(json), expected, json.message);
     }
   });

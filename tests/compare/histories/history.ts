@@ -57,6 +57,8 @@ export interface Cluster {
   readonly reaction: Reaction;
   readonly downtime: Downtime;
   readonly site: Site;
+  /** True on both sides of a comparison with Kubernetes 1.34. */
+  readonly isEarlier: boolean;
 }
 
 /** The user of one cluster, in the namespace of one history. */
@@ -68,6 +70,7 @@ export class Actor {
   readonly client: Client;
   readonly player: PodPlayer;
   readonly tenant: Tenant;
+  readonly isEarlier: boolean;
   /** True while new pods or Jobs are rejected. */
   isRejected = false;
   readonly #downtime: Downtime;
@@ -75,10 +78,11 @@ export class Actor {
   readonly #reaction: Reaction;
 
   constructor(
-    { client, view, player, reaction, downtime, site }: Cluster,
+    { client, view, player, reaction, downtime, site, isEarlier }: Cluster,
     readonly namespace: string,
   ) {
     this.tenant = new Tenant(site, namespace);
+    this.isEarlier = isEarlier;
     this.#downtime = downtime;
     this.client = client;
     this.player = player;
@@ -212,7 +216,9 @@ export async function playHistory(
     await actor.rest(quietMillis);
     const { place } = actor;
     // A recording is from another namespace.
-    const lines = linesOf(place).map((line) => line.replaceAll(actor.namespace, "NAMESPACE"));
+    const lines = linesOf(place, actor.isEarlier).map((line) =>
+      line.replaceAll(actor.namespace, "NAMESPACE")
+    );
     rests.push({ label, leastAvailable: place.leastAvailable, lines });
     place.leastAvailable = place.available;
     label = "";
@@ -238,15 +244,16 @@ const ZERO = / \.status\S* (0|false|""|null|\[\]|\{\})$/;
 /** Balsa names no URL if a webhook's Service has no address. */
 const WEBHOOK_URL = /(?<=failed to call webhook: )Post \S+ /;
 
-function linesOf({ objects }: Place): string[] {
+function linesOf({ objects }: Place, isEarlier: boolean): string[] {
   const all = [...objects.values()].map(({ apiVersion: _same, ...object }) => {
     // The specs of pods are those of their templates.
     if (object.kind === "Pod") return { ...object, spec: {} } as KubeObject;
     // Since 1.35 a suspended Job has no start time.
     const isSuspended = object.kind === "Job" && object.spec.suspend === true;
     const status = { ...object.status, startTime: undefined };
-    return (isSuspended ? { ...object, status } : object) as KubeObject;
+    return (isEarlier && isSuspended ? { ...object, status } : object) as KubeObject;
   });
-  return describe(all, []).filter((line) => ![CHANCE, NEWER, ZERO].some((one) => one.test(line)))
+  const ignored = isEarlier ? [CHANCE, NEWER, ZERO] : [CHANCE, ZERO];
+  return describe(all, []).filter((line) => !ignored.some((one) => one.test(line)))
     .map((line) => line.replace(WEBHOOK_URL, ""));
 }

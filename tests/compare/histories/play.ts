@@ -72,7 +72,7 @@ export async function playAll(
   // An interrupted run may have left objects.
   const run = `histories-${crypto.randomUUID().slice(0, 4)}`;
   const sides = await Promise.all(
-    [peers.kubernetes, peers.balsa].map((peer) => startSide(peer, run)),
+    [peers.kubernetes, peers.balsa].map((peer) => startSide(peer, run, peers.kubernetes.isEarlier)),
   );
   const stage = new Stage(sides, run, options);
   const cancelReport = systemClock.every(PROGRESS_MILLIS, () => console.error(stage.progress()));
@@ -230,6 +230,7 @@ async function playOn(
 async function startSide(
   peer: { readonly name: string; readonly kubeconfig: string },
   reactionNamespace: string,
+  isEarlier: boolean,
 ): Promise<Side> {
   const connection = await clientOf(peer);
   const downtime = new Downtime();
@@ -255,7 +256,7 @@ async function startSide(
   const services = { notesService: metrics.service, deadService: ABSENT_SERVICE };
   const site = { client, notes, ...services, podSpec: template("ready-0").spec };
   return {
-    ...{ name: peer.name, client, view, player, reaction, downtime, site, loads },
+    ...{ name: peer.name, client, view, player, reaction, downtime, site, loads, isEarlier },
     stop: async () => {
       reaction.stop();
       player.stop();

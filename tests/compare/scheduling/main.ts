@@ -67,6 +67,7 @@ const SECTIONS = {
     "first": [integer(1), "1", "seed of the first history"],
     "count": [integer(1), "100", "number of histories"],
     "balsa": [file, "", "the balsa command of another version"],
+    "kube-scheduler": [file, "", "another build of kube-scheduler than the packaged one"],
   },
 } as const;
 
@@ -77,13 +78,14 @@ async function main(): Promise<number> {
     return Number(parsed.kind !== "help");
   }
   const { first, count, balsa } = parsed.values;
+  const peer = parsed.values["kube-scheduler"] ?? requireTool("kube-scheduler");
   const histories = Array.from({ length: count }, (_, at) => historyOf(first + at));
   const program = [...balsa === null ? BALSA.command : [balsa], "scheduler", "--secure-port=0"];
   const commands = [
     (
       path: string,
     ) => [...program, `--kubeconfig=${path}`, "--leader-elect=false", "--scheduler-config"],
-    () => [requireTool("kube-scheduler"), "--secure-port=0", GATES, "--config"],
+    () => [peer, "--secure-port=0", GATES, "--config"],
   ];
   const sides: Outcome[][] = [[], []];
   const verdicts: string[] = [];

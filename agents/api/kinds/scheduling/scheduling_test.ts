@@ -95,7 +95,9 @@ Deno.test("workload: accepts at most eight templates with unique names, which ar
   const twice = prepared(row, { spec: { podGroupTemplates: [template, template] } });
   assert.match(problems(row, twice)[0], /^spec.podGroupTemplates\[1\]: Duplicate value/);
   const none = prepared(row, { spec: {} });
-  assert.deepEqual(problems(row, none), ['spec: Invalid value: "": must specify one of: `podGroupTemplates`']);
+  assert.deepEqual(problems(row, none), [
+    'spec: Invalid value: "": must specify one of: `podGroupTemplates`',
+  ]);
   const many = Array.from({ length: 9 }, (_, i) => ({ ...template, name: `t${i}` }));
   assert.match(
     problems(row, prepared(row, { spec: { podGroupTemplates: many } }))[0],
