@@ -77,8 +77,8 @@ async function main(): Promise<number> {
     console.error(parsed.kind === "help" ? formatFlags(SECTIONS) : parsed.problems.join("\n"));
     return Number(parsed.kind !== "help");
   }
-  const { first, count, balsa } = parsed.values;
-  const peer = parsed.values["kube-scheduler"] ?? requireTool("kube-scheduler");
+  const { first, count, balsa, kubeScheduler } = parsed.values;
+  const peer = kubeScheduler ?? requireTool("kube-scheduler");
   const histories = Array.from({ length: count }, (_, at) => historyOf(first + at));
   const program = [...balsa === null ? BALSA.command : [balsa], "scheduler", "--secure-port=0"];
   const commands = [
