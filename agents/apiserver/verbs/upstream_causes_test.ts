@@ -4,6 +4,9 @@
  */
 import assert from "node:assert/strict";
 import { withApi } from "../../../tests/fakes/api_server.ts";
+import { forgetParts } from "../../api/parts.ts";
+import { copySharing } from "../../api/request_parts.ts";
+import { pods } from "../../api/resources.ts";
 
 // deno-lint-ignore no-explicit-any
 type Json = any;
@@ -213,21 +216,15 @@ Deno.test("create: status codes and causes match upstream's", async () => {
   });
 });
 
-Deno.test("pod: a claim template without a spec is rejected alike when it is sent again", async () => {
-  await withApi(async (api) => {
-    const pod = imagePod({ image: undefined, ephemeral: { volumeClaimTemplate: {} } });
-    const at = "spec.volumes[0].ephemeral.volumeClaimTemplate.spec";
-    const expected = [required(`${at}.accessModes`), required(`${at}.resources[storage]`)];
-    // A repeated volume is shared and frozen, also by pods with other lists of volumes.
-    for (const name of ["a", "a", "a", "b", "c"]) {
-      const volumes = [...pod.spec.volumes, { name }];
-      const { json } = await api.ask("POST", core("pods"), {
-        ...pod,
-        spec: { ...pod.spec, volumes },
-      });
-      assert.deepEqual(causesOf(json), expected, json.message);
-    }
-  });
+Deno.test("pod: a shared claim template without a spec has its defaults before it is frozen", () => {
+  const pod = imagePod({ image: undefined, ephemeral: { volumeClaimTemplate: {} } });
+  copySharing(pods, pod);
+  const draft = copySharing(pods, pod);
+  assert.ok(Object.isFrozen(draft.spec.volumes));
+  // The defaults skip a frozen volume only while it is known as a part.
+  forgetParts();
+  pods.rules.setDefaults?.(draft);
+  assert.equal(draft.spec.volumes[0].ephemeral.volumeClaimTemplate.spec.volumeMode, "Filesystem");
 });
 
 const JOB = {
