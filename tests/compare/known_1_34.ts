@@ -90,9 +90,10 @@ export const SINCE_1_34: readonly Known[] = [
     holds: anyOf(changed(403, 201), changed("Forbidden", undefined), changed(undefined, "Pod")),
   },
   {
-    reason: "1.37 is another version, and the programs are other builds",
+    reason: "1.37 is three releases later",
     step: /GET \/version$/,
-    path: /^body\.(\w*[mM]inor|git\w+|buildDate|goVersion|compiler|platform)$/,
+    path: /^body\.\w*[mM]inor$/,
+    holds: (theirs, ours) => Number(ours) === Number(theirs) + 3,
   },
   {
     reason: "1.37 no longer has the column Secrets of ServiceAccounts",
@@ -131,6 +132,18 @@ export const SINCE_1_34: readonly Known[] = [
       changed(404, 422),
       changed("NotFound", "Invalid"),
       changed([], ["metadata.resourceVersion FieldValueInvalid"]),
+    ),
+  },
+  {
+    reason: "1.37 responds with a Status to the deletion of a DeviceTaintRule",
+    step: /^lives \S+devicetaintrules: delete(, dry run| \{"gracePeriodSeconds":0\})$/,
+    path: /^body\./,
+    holds: anyOf(
+      changed("DeviceTaintRule", "Status"),
+      changed("resource.k8s.io/v1", "v1"),
+      changed(undefined, "Success"),
+      changed(undefined, { name: "least", group: "resource.k8s.io", kind: "devicetaintrules" }),
+      (theirs, ours) => theirs !== undefined && ours === undefined,
     ),
   },
   {

@@ -4,6 +4,9 @@
  */
 import assert from "node:assert/strict";
 import { withApi } from "../../../tests/fakes/api_server.ts";
+import { forgetParts } from "../../api/parts.ts";
+import { copySharing } from "../../api/request_parts.ts";
+import { pods } from "../../api/resources.ts";
 
 // deno-lint-ignore no-explicit-any
 type Json = any;
@@ -68,8 +71,48 @@ const autoscaler = (spec: Json) => ({
   },
 });
 const AUTOSCALERS = "/apis/autoscaling/v2/namespaces/default/horizontalpodautoscalers";
+const LEVELS = "/apis/flowcontrol.apiserver.k8s.io/v1/prioritylevelconfigurations";
+const forbidden = (path: string) => `${path} FieldValueForbidden`;
+const withSpec = (spec: object) => ({ ...metadata({}), spec });
+const constrained = (constraint: object) => withSpec({ devices: { constraints: [constraint] } });
 
 const CREATED: readonly Row[] = [
+  [
+    group("apps", "statefulsets"),
+    withSpec({
+      selector: { matchLabels: { "!": "" } },
+      template: { spec: { activeDeadlineSeconds: 1 } },
+    }),
+    422,
+    [
+      invalid("spec.selector"),
+      invalid("spec.selector.matchLabels"),
+      forbidden("spec.template.spec.activeDeadlineSeconds"),
+    ],
+  ],
+  [
+    DEFINITIONS,
+    definition({ $ref: "a", "x-kubernetes-validations": [{ rule: "true", fieldPath: ".a" }] }),
+    422,
+    [forbidden("spec.validation.openAPIV3Schema.$ref")],
+  ],
+  [LEVELS, withSpec({}), 422, [required("spec.type")]],
+  [LEVELS, withSpec({ type: "a", limited: {}, exempt: {} }), 422, [
+    forbidden("spec.exempt"),
+    forbidden("spec.limited"),
+    required("spec.limited.limitResponse.type"),
+    "spec.type FieldValueNotSupported",
+  ]],
+  [LEVELS, withSpec({ type: "Limited", limited: { limitResponse: { queuing: {} } } }), 422, [
+    forbidden("spec.limited.limitResponse.queuing"),
+    required("spec.limited.limitResponse.type"),
+  ]],
+  [
+    group("resource.k8s.io", "resourceclaims"),
+    constrained({ matchAttribute: "a.b/c", distinctAttribute: "" }),
+    422,
+    [invalid("spec.devices.constraints[0].distinctAttribute")],
+  ],
   [core("configmaps"), metadata(owner), 422, [required("metadata.ownerReferences[0].uid")]],
   [core("configmaps"), metadata({ finalizers: ["a"] }), 422, [invalid("metadata.finalizers[0]")]],
   [LEASES, metadata({ finalizers: ["a"] }), 201],
@@ -171,6 +214,17 @@ Deno.test("create: status codes and causes match upstream's", async () => {
       assert.deepEqual(response, { code, causes }, `${path} ${JSON.stringify(body)}`);
     }
   });
+});
+
+Deno.test("pod: a shared claim template without a spec has its defaults before it is frozen", () => {
+  const pod = imagePod({ image: undefined, ephemeral: { volumeClaimTemplate: {} } });
+  copySharing(pods, pod);
+  const draft = copySharing(pods, pod);
+  assert.ok(Object.isFrozen(draft.spec.volumes));
+  // The defaults skip a frozen volume only while it is known as a part.
+  forgetParts();
+  pods.rules.setDefaults?.(draft);
+  assert.equal(draft.spec.volumes[0].ephemeral.volumeClaimTemplate.spec.volumeMode, "Filesystem");
 });
 
 const JOB = {
