@@ -31,7 +31,7 @@ export type Remedy =
 export interface WorkloadFacts {
   /** `count`: the number of pods that this one represents. */
   readonly pods: readonly { readonly pod: KubeObject; readonly count: number }[];
-  /** Deployments, StatefulSets, DaemonSets, Jobs and CronJobs, each with its `kind`. */
+  /** Objects of the kinds that control pods, and CronJobs, each with its `kind`. */
   readonly workloads: readonly KubeObject[];
   /** All nodes; empty = unknown. */
   readonly nodes: readonly NodeTraits[];
@@ -42,6 +42,11 @@ export interface WorkloadFacts {
 /** The field selector of the Events with which controllers report a rejected pod. */
 export const FAILED_CREATIONS = "reason=FailedCreate";
 
+/** The label selector of ReplicaSets that omits those of Deployments, which can be thousands. */
+export const WITHOUT_DEPLOYMENT = "!pod-template-hash";
+
+const REPLICATED = ["Deployment", "StatefulSet", "ReplicaSet", "ReplicationController"];
+const JOB_CONTROLLER = "kubernetes.io/job-controller";
 /** Further causes of one workload are only counted. */
 const MAX_CAUSES = 10;
 const DEFAULT_SCHEDULER = "default-scheduler";
@@ -135,25 +140,30 @@ export function isSuspect(pod: KubeObject): boolean {
 }
 
 /** Ready and wanted pods; null for kinds without replicas. */
-export function replicasOf({ kind, spec, status }: KubeObject) {
+export function replicasOf({ kind = "", spec, status }: KubeObject) {
   if (kind === "DaemonSet") {
     return { ready: status?.numberReady ?? 0, wanted: status?.desiredNumberScheduled ?? 0 };
   }
-  if (kind !== "Deployment" && kind !== "StatefulSet" && kind !== "ReplicaSet") return null;
+  if (!REPLICATED.includes(kind)) return null;
   return { ready: status?.readyReplicas ?? 0, wanted: spec?.replicas ?? 1 };
+}
+
+function jobNeedsPods({ metadata, spec, status }: KubeObject): boolean {
+  const { managedBy = JOB_CONTROLLER, parallelism, suspend } = spec ?? {};
+  if (managedBy !== JOB_CONTROLLER || parallelism === 0 || suspend) return false;
+  // A Job that ends or has ended has such a condition.
+  const conditions: readonly Condition[] = status?.conditions ?? [];
+  return !metadata.deletionTimestamp && conditions.every((one) => one.status !== "True");
 }
 
 /**
  * True if a controller should create a pod, and has not. Unlike a Deployment, a StatefulSet,
  * DaemonSet or Job reports the reason only in an Event.
  */
-export function lacksPods({ kind, spec, status }: KubeObject): boolean {
+export function lacksPods(workload: KubeObject): boolean {
+  const { kind, spec, status } = workload;
   if (kind === "DaemonSet") return status?.currentNumberScheduled < status?.desiredNumberScheduled;
-  if (kind === "Job") {
-    // A Job that is suspended, ends or has ended has such a condition.
-    const conditions: readonly Condition[] = status?.conditions ?? [];
-    return !status?.active && conditions.every((one) => one.status !== "True");
-  }
+  if (kind === "Job") return !status?.active && jobNeedsPods(workload);
   if (kind !== "StatefulSet") return false;
   const created = status?.replicas ?? 0;
   // By default, it waits with the next pod until the earlier ones are ready.
@@ -336,7 +346,10 @@ export function workloadProblems({ events = [], nodes: all, pods, workloads }: W
     const isOver = superseded.has(object) || isConditionTrue(object.status?.conditions, "Complete");
     // The additional pods of a rollout need some time to become ready.
     const isSurge = shortageOf(object) === 0 && faults.every(({ state }) => state === NOT_READY);
-    if (isOver || isSurge) found.delete(key);
+    // A ReplicaSet that a Deployment has adopted lacks the label of `WITHOUT_DEPLOYMENT`.
+    const owner = workloadNameOf(object.metadata);
+    const isRepeated = owner.kind === "Deployment" && found.has(formatWorkload(owner));
+    if (isOver || isSurge || isRepeated) found.delete(key);
     else if (object.spec?.paused === true) faults.unshift({ ...PAUSED, count: 0 });
   }
   return [...found]

@@ -202,3 +202,33 @@ Deno.test("only the last failure of a CronJob counts, until a run succeeds", () 
 });
 
 const timeOf = (day: string) => `2026-01-${day}T00:00:00Z`;
+
+Deno.test("a Job's rejected pod is a problem only while the Job needs a pod", () => {
+  const events = [{ metadata: {}, involvedObject: { uid: "u" }, message: "quota" }];
+  const textsWith = (fields: object) => {
+    const job = { kind: "Job", metadata: { name: "run", namespace: "shop", uid: "u" }, ...fields };
+    return workloadProblems({ pods: [], workloads: [job], nodes: [], events })
+      .map(({ what }) => what);
+  };
+  assert.deepEqual(textsWith({}), ["Job shop/run: can't create pods, quota"]);
+  const healthy = [
+    { spec: { suspend: true } },
+    { spec: { parallelism: 0 } },
+    { spec: { managedBy: "example.com/queue" } },
+    { status: { active: 1 } },
+    { status: { conditions: [{ type: "SuccessCriteriaMet", status: "True" }] } },
+    { metadata: { uid: "new" } },
+    { metadata: { uid: "u", deletionTimestamp: timeOf("01") } },
+  ];
+  for (const fields of healthy) assert.deepEqual(textsWith(fields), [], JSON.stringify(fields));
+});
+
+Deno.test("a ReplicaSet is not listed beside its Deployment", () => {
+  const { ownerReferences } = pod("web", {}, {}, "Deployment").metadata;
+  const adopted = workload("ReplicaSet", "adopted", 0);
+  Object.assign(adopted.metadata, { ownerReferences });
+  assert.deepEqual(textsOf([], [adopted]), ["ReplicaSet shop/adopted: no pod ready"]);
+  assert.deepEqual(textsOf([], [adopted, workload("Deployment", "web", 0)]), [
+    "Deployment shop/web: no pod ready",
+  ]);
+});

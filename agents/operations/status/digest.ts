@@ -23,6 +23,7 @@ export interface DigestOptions {
   readonly resource: Resource;
   readonly namespace?: string;
   readonly fieldSelector?: string;
+  readonly labelSelector?: string;
   /** @returns what to retain of an object; null for nothing */
   readonly reduce: (object: KubeObject) => KubeObject | null;
 }
@@ -80,12 +81,13 @@ export class Digest {
   }
 
   async #watch(): Promise<void> {
-    const { client, fieldSelector, namespace, resource } = this.#options;
+    const { client, fieldSelector, labelSelector, namespace, resource } = this.#options;
     const { resourceVersion } = this.#state;
     const state = resourceVersion === null ? emptyState() : this.#state;
     this.#stream = await client.watch(resource, {
       namespace,
       fieldSelector,
+      labelSelector,
       allowWatchBookmarks: true,
       timeoutSeconds: WATCH_SECONDS,
       ...resourceVersion === null

@@ -5,10 +5,10 @@ import { FAILED_CREATIONS, lacksPods } from "../../api/workload_problems.ts";
 import type { Client } from "../../client/client.ts";
 import type { Digest } from "./digest.ts";
 
-/** `balsa status` names fewer workloads than this. */
+/** With more namespaces, one request reads the Events of all. */
 const MAX_NAMESPACES = 10;
 
-/** Searches only the namespaces that lack pods. Without Events, a problem only lacks its cause. */
+/** Searches the namespaces that lack pods. A request that fails counts as one without Events. */
 export async function observeFailedCreations(
   client: Client,
   workloads: readonly Pick<Digest, "list">[],
@@ -18,5 +18,6 @@ export async function observeFailedCreations(
   const read = (namespace: string | undefined) =>
     client.list(events, { namespace, fieldSelector: FAILED_CREATIONS })
       .then(({ items }) => items, () => []);
-  return (await Promise.all(namespaces.slice(0, MAX_NAMESPACES).map(read))).flat();
+  if (namespaces.length > MAX_NAMESPACES) return await read(undefined);
+  return (await Promise.all(namespaces.map(read))).flat();
 }

@@ -16,10 +16,13 @@ import {
   nodes,
   persistentVolumes,
   pods,
+  replicaSets,
+  replicationControllers,
   statefulSets,
 } from "../../api/resources.ts";
 import type { Resource } from "../../api/resource.ts";
 import type { EndpointSlice } from "../../api/types.ts";
+import { WITHOUT_DEPLOYMENT } from "../../api/workload_problems.ts";
 import type { Client } from "../../client/client.ts";
 import { type Clock, sleep, systemClock } from "../../machine/clock.ts";
 import { compareClocks } from "../../client/clock_difference.ts";
@@ -84,8 +87,7 @@ export function observeStatus(
     const ownNodes = follow(client, nodes, reduceNode);
     const ownPods = follow(client, pods, reducePod, { fieldSelector: `${HEALTHY_FIELD}=false` });
     const nodeLeases = follow(client, leases, reduceLease, { namespace: "kube-node-lease" });
-    const workloads = [deployments, statefulSets, daemonSets, jobs, cronJobs]
-      .map((resource) => follow(client, resource, (one) => ({ ...one, kind: resource.kind })));
+    const workloads = followWorkloads(client);
     const volumes = follow(client, persistentVolumes);
     const aggregated = follow(client, apiServices);
     const followed = [ownNodes, ownPods, nodeLeases, volumes, aggregated, ...workloads];
@@ -204,9 +206,17 @@ function follow(
   client: Client,
   resource: Resource,
   reduce: DigestOptions["reduce"] = (object) => object,
-  selection: Pick<DigestOptions, "fieldSelector" | "namespace"> = {},
+  selection: Pick<DigestOptions, "fieldSelector" | "labelSelector" | "namespace"> = {},
 ): Digest {
   return new Digest({ client, clock: systemClock, resource, reduce, ...selection });
+}
+
+function followWorkloads(client: Client): Digest[] {
+  const replicated = [deployments, statefulSets, replicaSets, replicationControllers];
+  return [...replicated, daemonSets, jobs, cronJobs].map((resource) => {
+    const labelSelector = resource === replicaSets ? WITHOUT_DEPLOYMENT : undefined;
+    return follow(client, resource, (one) => ({ ...one, kind: resource.kind }), { labelSelector });
+  });
 }
 
 async function observeClocks(client: Client, followed: Digest) {

@@ -20,8 +20,8 @@ spec:
   versions: [{name: v1, served: true, storage: true, schema: {openAPIV3Schema: {type: object}}}]
 `;
 
-/** Namespaces, pods, nodes, warnings, and eight kinds that users deploy. */
-const WATCHES_OF_OVERVIEW = 12;
+/** Namespaces, pods, nodes, warnings, and ten kinds that users deploy. */
+const WATCHES_OF_OVERVIEW = 14;
 
 async function hasOneConnection(page: Page, { watches }: Traffic): Promise<void> {
   await shows(page, /Nodes 3\s+3 Ready/);

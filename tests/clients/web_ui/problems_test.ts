@@ -3,17 +3,19 @@ import assert from "node:assert/strict";
 import type { Page } from "puppeteer-core";
 import { MAX_SIZED } from "../../../agents/addons/ui/app/data/live_list.ts";
 import { pods } from "../../../agents/api/resources.ts";
-import { shows } from "../../system/browser.ts";
+import { click, shows } from "../../system/browser.ts";
 import { balsa, clientOf } from "../../system/cluster.ts";
 import { trafficOf } from "../../system/web_ui_helpers.ts";
 import { TIMEOUT, until } from "../../until.ts";
 import {
   create,
   cronJobOf,
+  editorHas,
   hides,
   objectOf,
   type Operator,
   operatorTest,
+  pageText,
   podOf,
   workloadOf,
 } from "./operator.ts";
@@ -52,11 +54,51 @@ async function workloadsThatAreDown(operator: Operator): Promise<void> {
   await kubectl.ok("create job blocked --image=a -n limited");
   await bothShow(operator, /blocked: can't create pods/);
   await kubectl.ok("delete job blocked -n limited");
+  await kubectl.ok("delete statefulset/account deployment/gated");
+}
+
+async function setsWithoutDeployment(operator: Operator): Promise<void> {
+  const { kubectl, page } = operator;
+  const spec = { serviceAccountName: "none" };
+  const old = { ...workloadOf("ReplicationController", "old", 1, spec), apiVersion: "v1" };
+  old.spec.selector = old.spec.selector.matchLabels;
+  const owner = workloadOf("Deployment", "owner", 1, spec);
+  await create(kubectl, old, owner, workloadOf("ReplicaSet", "bare", 1, spec));
+  const texts = ["ReplicationController default/old", "ReplicaSet default/bare", "default/owner"]
+    .map((name) => new RegExp(`${name}: no pod ready, can't create pods[^]*"none" not found`));
+  assert.doesNotMatch(await bothShow(operator, ...texts), /ReplicaSet default\/owner/);
+  assert.doesNotMatch(await pageText(page), /ReplicaSet default\/owner/);
+  // The page has not read the ReplicaSets of the Deployments.
+  await shows(page, /\s1 replicaset, 1 not ready/);
+  await click(page, ".problems a::-p-text(default/old)");
+  await editorHas(page, "kind: ReplicationController");
+  await kubectl.ok("delete replicationcontroller/old replicaset/bare deployment/owner");
+}
+
+function jobOf(name: string, spec: object = {}) {
+  const template = { spec: podOf(name, { restartPolicy: "Never" }).spec };
+  return { apiVersion: "batch/v1", kind: "Job", metadata: { name }, spec: { template, ...spec } };
+}
+
+async function healthyJobs(operator: Operator): Promise<void> {
+  const { kubectl, page } = operator;
+  await kubectl.ok("create quota none --hard=pods=0");
+  await kubectl.until("get quota none", (text) => text.includes("pods:"));
+  await create(kubectl, jobOf("job-suspended"), jobOf("job-idle"), jobOf("job-admitted"));
+  await shows(page, /(job-\w+: can't create pods[^]*){3}/);
+  // Their Events stay.
+  await kubectl.ok('patch job job-suspended -p {"spec":{"suspend":true}}');
+  await kubectl.ok('patch job job-idle -p {"spec":{"parallelism":0}}');
+  await kubectl.ok("delete quota none");
+  await create(kubectl, jobOf("job-foreign", { managedBy: "example.com/queue" }), jobOf("job-new"));
+  await kubectl.ok(`wait job/job-admitted job/job-new --for condition=Complete ${TIMEOUT}`);
+  await shows(page, /5 jobs[^]*No node or pod needs attention/);
+  assert.doesNotMatch(await bothShow(operator), /job-/);
+  await kubectl.ok("delete jobs --all");
 }
 
 async function eachCauseIsListed(operator: Operator): Promise<void> {
   const { kubectl } = operator;
-  await kubectl.ok("delete statefulset/account deployment/gated");
   const storage = { accessModes: ["ReadWriteOnce"], storageClassName: "manual" };
   const volumes = ["one", "two"].map((name) => ({
     apiVersion: "v1",
@@ -192,6 +234,8 @@ async function largeClusterOfOthers({ page }: Operator): Promise<void> {
 
 operatorTest("the overview and balsa status list each workload that lacks ready pods", {
   "workloads that are down without a failed pod": workloadsThatAreDown,
+  "a ReplicaSet without a Deployment, and a ReplicationController": setsWithoutDeployment,
+  "Jobs that need no pod, or have got one": healthyJobs,
   "each distinct cause": eachCauseIsListed,
   "a CronJob's failure ends with a later success": onlyLatestRunCounts,
   "a StatefulSet whose pod is on a failed node": podOnFailedNode,

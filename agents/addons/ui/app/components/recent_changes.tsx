@@ -1,4 +1,5 @@
 /** The workloads of the overview, and the objects that clients have changed last. */
+import { WITHOUT_DEPLOYMENT } from "../../../../api/workload_problems.ts";
 import { useLiveList, useNow, useShell } from "../context.ts";
 import { findResource, idOf } from "../data/discovery.ts";
 import { formatAge } from "../formats.ts";
@@ -6,7 +7,15 @@ import { More } from "./more.tsx";
 import { linkTo } from "../route.ts";
 import { type Followed, shortRows } from "../suspects.ts";
 
-const WORKLOADS = ["deployments", "statefulsets", "daemonsets", "jobs", "cronjobs"];
+const WORKLOADS = [
+  "deployments",
+  "statefulsets",
+  "daemonsets",
+  "jobs",
+  "cronjobs",
+  "replicasets",
+  "replicationcontrollers",
+];
 const OTHERS = ["services", "ingresses", "configmaps"];
 const MAX_CHANGES = 12;
 /** Field managers whose writes follow from the changes of users. */
@@ -14,12 +23,15 @@ const AUTOMATIC = /^(kube-controller-manager|kube-apiserver|balsa)$/;
 /** Between the creation time and the time of the first write, which are rounded separately. */
 const CREATION_MILLIS = 1_000;
 
+const selectorOf = (plural: string) => plural === "replicasets" ? WITHOUT_DEPLOYMENT : "";
+
 /** Follows the kinds that users deploy. */
 export function useDeployed(): readonly Followed[] {
   const { namespace, resources } = useShell();
   return [...WORKLOADS, ...OTHERS].flatMap((name) => {
     const resource = findResource(resources, name);
     const list = useLiveList(resource, namespace, {
+      labelSelector: selectorOf(name),
       withChanges: true,
       withWorkloads: true,
       // No column of a Job shows that it has no pod.
@@ -43,9 +55,10 @@ export function Workloads({ deployed }: { readonly deployed: readonly Followed[]
       <ul>
         {kinds.filter(({ list }) => list.view.size > 0).map(({ list, resource }) => {
           const unready = shortRows(list, "Ready").length;
+          const selector = selectorOf(resource.plural);
           return (
             <li key={resource.plural}>
-              <a href={linkTo("list", [idOf(resource)], { at, namespace })}>
+              <a href={linkTo("list", [idOf(resource)], { at, namespace, selector })}>
                 <b>{list.view.size}</b>{" "}
                 {list.view.size === 1 ? resource.kind.toLowerCase() : resource.plural}
                 {unready > 0 && <span class="waiting">, {unready} not ready</span>}
