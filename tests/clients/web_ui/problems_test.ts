@@ -17,11 +17,13 @@ import {
   operatorTest,
   pageText,
   podOf,
+  whileHeld,
   workloadOf,
 } from "./operator.ts";
 
 const GATED = /gated: no pod ready, 1 pod not ready[^]*ReadinessGatesNotReady/;
 const ACCOUNT = /account: no pod ready, can't create pods[^]*serviceaccount "missing" not found/;
+const INCOMPLETE = /Problems Still checking; there may be more[^]*gated: no pod ready/;
 const DOWN = [
   workloadOf("StatefulSet", "account", 1, { serviceAccountName: "missing" }),
   workloadOf("Deployment", "gated", 1, { readinessGates: [{ conditionType: "example.com/open" }] }),
@@ -53,6 +55,11 @@ async function workloadsThatAreDown(operator: Operator): Promise<void> {
   await kubectl.ok("create quota none --hard=pods=0 -n limited");
   await kubectl.ok("create job blocked --image=a -n limited");
   await bothShow(operator, /blocked: can't create pods/);
+  for (const urlPattern of ["*/statefulsets?*limit=*", "*/events?*FailedCreate*"]) {
+    const reload = async () => void await page.reload();
+    await whileHeld(page, { urlPattern }, reload, () => shows(page, INCOMPLETE));
+    await shows(page, /Problems\n(?=[^]*blocked: can't create)(?=[^]*account: no pod ready)/);
+  }
   await kubectl.ok("delete job blocked -n limited");
   await kubectl.ok("delete statefulset/account deployment/gated");
 }

@@ -43,7 +43,7 @@ export interface Check {
   readonly workloads: readonly WorkloadProblem[];
   /** Objects that were not read, and why. */
   readonly unchecked: readonly (readonly [text: string, resource: ApiResource])[];
-  /** True if the rules have run for the current rows. */
+  /** True if the rules have run for the current rows, and with their Events. */
   readonly isDone: boolean;
 }
 
@@ -99,7 +99,8 @@ export function useProblems(followed: readonly Followed[], labelled: LiveList | 
   const errors = found.reads.flatMap(({ error, suspect }) =>
     error ? [[error, suspect.resource] as const] : []
   );
-  return { ...problems, unchecked: [...errors, ...more], isDone: found.key === key };
+  const isDone = found.key === key && (events === null || events.hasSettled);
+  return { ...problems, unchecked: [...errors, ...more], isDone };
 }
 
 async function readSuspect(session: Session, suspect: Suspect, at: string): Promise<Read> {

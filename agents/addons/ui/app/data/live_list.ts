@@ -154,6 +154,11 @@ export class LiveList {
     else report();
   }
 
+  /** True if all rows have arrived, or a `problem` explains why not. */
+  get hasSettled(): boolean {
+    return this.isComplete || this.problem !== null;
+  }
+
   /** Of the newest change. */
   get version(): string {
     return this.#version;

@@ -24,7 +24,7 @@ function useExplanation(namespace: string, name: string, prefersBinding: boolean
   const nodesVersion = useNodesVersion(nodes);
   const [checks, setChecks] = useState(0);
   const lost = pod?.problem ?? nodes?.problem ?? null;
-  const isLoaded = [pod, nodes].every((list) => list === null || list.isComplete || list.problem);
+  const isLoaded = [pod, nodes].every((list) => list === null || list.hasSettled);
   const version = `${checks} ${lost === null} ${pod?.view.shown[0]?.version} ${nodesVersion}`;
   const question = { namespace, name, at, prefersBinding };
   const result = useSchedulerAnswer("explain", question, isLoaded ? version : null);

@@ -46,7 +46,8 @@ function Overview({ hasAllPods, podCount }: PodScope) {
   const deployed = useDeployed();
   const workloads = deployed.filter(isWorkload);
   const own = [{ resource: podResource, list: pods }, { resource: nodeResource, list: nodes }];
-  const check = useProblems([...own, ...workloads], nodes);
+  const followed = [...own, ...workloads];
+  const check = useProblems(followed, nodes);
   useEffect(() => {
     const own = ownNamespaceOf(user);
     if (own && pods.needsNamespace) {
@@ -55,10 +56,10 @@ function Overview({ hasAllPods, podCount }: PodScope) {
   }, [pods.needsNamespace]);
   // Many users may not list nodes.
   const hasNodes = nodes.columns.length > 0 || nodes.problem === null;
-  const isLoaded = [pods, nodes, ...workloads.map(({ list }) => list)]
-    .every(({ isComplete, problem }) => isComplete || problem !== null);
+  const isChecked = check.isDone && followed.every(({ list }) => list.hasSettled);
   const lost = pods.problem ?? (hasNodes ? nodes.problem : null);
-  const isClear = isLoaded && !lost && check.isDone && countOf(check) === 0;
+  const hasProblems = countOf(check) > 0;
+  const isClear = isChecked && !lost && !hasProblems;
   const allocatable = hasAllPods && nodes.isSized && nodes.isComplete
     ? nodes.view.shown.map(({ size }) => size)
     : [];
@@ -74,8 +75,12 @@ function Overview({ hasAllPods, podCount }: PodScope) {
           <Requests {...{ allocatable, pods }} />
         </Part>
       </div>
-      {(!lost || countOf(check) > 0) && <h2>Problems</h2>}
-      {!lost && !isClear && countOf(check) === 0 && <p role="status">Checking…</p>}
+      {(!lost || hasProblems) && (
+        <h2>
+          Problems {hasProblems && !isChecked && <small>Still checking; there may be more.</small>}
+        </h2>
+      )}
+      {!lost && !isChecked && !hasProblems && <p role="status">Checking…</p>}
       {isClear && <p class="good">No {hasNodes && "node or "}pod needs attention.</p>}
       <Part name="The problems">
         <Problems check={check} />
