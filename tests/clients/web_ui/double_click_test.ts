@@ -10,6 +10,7 @@ import { TIMEOUT } from "../../until.ts";
 import {
   create,
   cronJobOf,
+  editorHas,
   hides,
   onNode,
   openFork,
@@ -117,8 +118,8 @@ const ROWS: readonly Row[] = [
 
 const ADVANCE: Row = { label: "Advance", link: "#/forks", result: "after 1h", writes: ["POST"] };
 
-/** @returns a function that repeats the second click, as a slow hand does after the page's change */
-async function doubleClick(page: Page, selector: string): Promise<() => Promise<void>> {
+/** @returns a function that clicks at the element's present position; 2 = as a second click */
+async function aimAt(page: Page, selector: string): Promise<(count: number) => Promise<void>> {
   const { x, y } = await page.locator(selector).filter((it) => !it.matches(":disabled"))
     .map((button) => {
       button.scrollIntoView({ block: "center" });
@@ -126,11 +127,16 @@ async function doubleClick(page: Page, selector: string): Promise<() => Promise<
       return { x: x + width / 2, y: y + height / 2 };
     }).wait();
   const tools = await page.createCDPSession();
-  const send = async (clickCount: number) => {
+  return async (clickCount) => {
     for (const type of ["mousePressed", "mouseReleased"] as const) {
       await tools.send("Input.dispatchMouseEvent", { type, x, y, button: "left", clickCount });
     }
   };
+}
+
+/** @returns a function that repeats the second click, as a slow hand does after the page's change */
+async function doubleClick(page: Page, selector: string): Promise<() => Promise<void>> {
+  const send = await aimAt(page, selector);
   await send(1);
   await send(2);
   return () => send(2);
@@ -174,7 +180,8 @@ async function check(page: Page, kubectl: Kubectl, row: Row): Promise<void> {
   page.removeAllListeners("request");
   assert.deepEqual(sent, writes, label);
   assert.doesNotMatch(await pageText(page), /Nothing was changed/);
-  // The last click can hit a link that the dialog has covered.
+  if (value !== undefined) assert.equal(new URL(page.url()).hash, hash, label);
+  // Without a dialog, the last click can hit a link that has taken the button's place.
   await visit(page, hash);
 }
 
@@ -224,4 +231,31 @@ async function eachButtonActsOnce({ cluster, kubectl, page, questions }: Operato
   }
 }
 
-operatorTest("a double click acts once", { "every button that writes": eachButtonActsOnce });
+async function pageBehindDialogStays({ kubectl, page }: Operator): Promise<void> {
+  const rows = Array.from({ length: 30 }, (_, at) => configMapOf("a").replace("made", `row-${at}`));
+  await create(kubectl, ...rows);
+  const list = "#/list/configmaps?filter=row-";
+  for (const button of ["dialog button[type=button]", "dialog button.main"]) {
+    await visit(page, list);
+    await shows(page, /row-0\s[^]*row-20/);
+    await press(page, "Delete");
+    await page.waitForSelector("dialog button.main:enabled");
+    await untilStill(page);
+    const send = await aimAt(page, button);
+    await send(1);
+    await page.waitForSelector("dialog", { hidden: true });
+    await send(2);
+    await send(3);
+    await untilStill(page);
+    assert.equal(new URL(page.url()).hash, list);
+    // A new click at the same position opens the row.
+    await send(1);
+    await editorHas(page, "name: row-");
+  }
+  assert.equal((await kubectl.ok("get configmaps -o name")).match(/row-/g)?.length, 29);
+}
+
+operatorTest("a double click acts once", {
+  "its second half does not reach the page behind a dialog": pageBehindDialogStays,
+  "every button that writes": eachButtonActsOnce,
+});

@@ -22,20 +22,20 @@ interface FrameProps extends QuestionProps {
 }
 
 /** The second half of a double click on a dialog's button would hit the page behind the dialog. */
-function ignoreSecondClick(): void {
+function ignoreRepeatedClicks(): void {
   const ignore = (event: MouseEvent) => {
-    if (event.detail < 2) return;
+    if (event.detail < 2) return removeEventListener("click", ignore, { capture: true });
     event.preventDefault();
     event.stopPropagation();
   };
-  addEventListener("click", ignore, { capture: true, once: true });
+  addEventListener("click", ignore, { capture: true });
 }
 
 export function Question({ action, children, isWide, onAnswer, onCancel, value }: FrameProps) {
   const dialog = useRef<HTMLDialogElement>(null);
   useLayoutEffect(() => {
     dialog.current?.showModal();
-    return ignoreSecondClick;
+    return ignoreRepeatedClicks;
   }, []);
   return (
     <dialog
