@@ -8,6 +8,7 @@ import { TIMEOUT, untilPasses } from "../../until.ts";
 import { editorHas, type Operator, operatorTest, pageText, paste } from "./operator.ts";
 
 const FORM = "input[type=password]";
+const SIGNED_IN = "button.leave";
 const SECRET = "#/object/secrets/default/payroll";
 
 async function createAdministrator(kubectl: Kubectl, name: string): Promise<string> {
@@ -30,18 +31,47 @@ async function signOut(page: Page): Promise<void> {
   await page.waitForSelector(FORM);
 }
 
-/** Opens another tab, which receives the token of the first. */
-async function openTab(page: Page, hash: string): Promise<Page> {
+/** Opens another tab, which by default receives the token of the first. */
+async function openTab(page: Page, hash: string, expected = SIGNED_IN): Promise<Page> {
   const tab = await page.browser().newPage();
   tab.setDefaultTimeout(page.getDefaultTimeout());
-  // The first tab can miss the short time for handing over its token.
-  await untilPasses(async () => {
-    await tab.goto("about:blank");
-    await tab.goto(page.url().replace(/#.*/, hash));
-    await tab.waitForSelector(`button.leave, ${FORM}`);
-    assert.equal(await tab.$(FORM), null);
-  });
+  await tab.goto(page.url().replace(/#.*/, hash));
+  await tab.waitForSelector(expected);
   return tab;
+}
+
+/** Stops the scripts of a tab, as a long computation does. @returns the function that ends it */
+async function occupy(tab: Page): Promise<() => Promise<void>> {
+  const tools = await tab.createCDPSession();
+  await tools.send("Debugger.enable");
+  const paused = new Promise((resolve) => tools.once("Debugger.paused", resolve));
+  const ended = tools.send("Runtime.evaluate", { expression: "debugger" });
+  await paused;
+  return async () => {
+    await tools.send("Debugger.resume");
+    await ended;
+    await tools.detach();
+  };
+}
+
+async function busyTabResponds({ kubectl, page }: Operator): Promise<void> {
+  let release = await occupy(page);
+  const tab = await openTab(page, "#/list/nodes", FORM);
+  await release();
+  await shows(tab, "hollow-0");
+
+  release = await occupy(page);
+  await signOut(tab);
+  const late = await openTab(page, "#/list/nodes", FORM);
+  await release();
+  await page.bringToFront();
+  await page.waitForSelector(FORM);
+  const hasToken = (one: Page) => one.evaluate(() => "balsa-token" in sessionStorage);
+  assert.equal(await hasToken(late), false);
+  await late.close();
+  await signIn(page, await createAdministrator(kubectl, "eve"));
+  assert.equal(await hasToken(tab), false);
+  await tab.close();
 }
 
 /** The ways in which a tab misses a sign-out. Each returns the function that ends the absence. */
@@ -164,6 +194,7 @@ async function expiredWorkStaysPrivate(operator: Operator): Promise<void> {
 }
 
 operatorTest("a sign-out holds in every tab, and the next user finds nothing of the former", {
+  "a new tab signs in when a busy tab responds, but not after a sign-out": busyTabResponds,
   "tabs that were absent stay signed in, unless the user has signed out": holdsInAbsentTabs,
   "a sign-out asks before it discards the work of another tab": asksForOtherTabs,
   "only the same user finds the work of an expired session": expiredWorkStaysPrivate,

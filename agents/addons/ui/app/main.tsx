@@ -140,8 +140,8 @@ function App() {
     session.onSignedIn = () => void begin();
     const start = async () => {
       setProblem(await finishIssuerSignIn(session) ?? await redeemCode());
-      await session.join();
-      await begin();
+      const hasJoined = await session.join();
+      if (!hasJoined) await begin();
     };
     void start();
     // A new link in the address bar of this tab does not load the page again.

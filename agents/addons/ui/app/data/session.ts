@@ -16,7 +16,7 @@ const TOKEN_KEY = "balsa-token";
 /** The tokens of sessions, which the server can end; other tokens are not the UI's. */
 const SESSION_PREFIX = "balsa-session-";
 const CHANNEL = "balsa-session";
-/** How long a new tab waits for the token of another tab. */
+/** How long a new tab waits for the token of another tab before it shows the form. */
 const HANDOVER_MILLIS = 150;
 const NOT_ENDED = "Your session is not yet ended on the server. Keep this page open: " +
   "it tries again until the server responds.";
@@ -61,11 +61,12 @@ export class Session {
   onSignedOut: () => void = () => {};
   /** Called when the user has signed out, in this or another tab. */
   onLeft: () => void = () => {};
-  /** Called when another tab has signed in after the session of this one has expired. */
+  /** Called when another tab has passed its token to this one. */
   onSignedIn: () => void = () => {};
   /** Called with the server's warnings about a change of an object. */
   onWarnings: (subject: string, warnings: readonly string[]) => void = () => {};
-  #hasExpired = false;
+  /** True in a new tab and after an expiry, until the next sign-in or sign-out. */
+  #acceptsOffer = false;
   #token = sessionStorage.getItem(TOKEN_KEY);
   readonly #tabs = new BroadcastChannel(CHANNEL);
 
@@ -75,7 +76,7 @@ export class Session {
     this.#tabs.onmessage = ({ data }) => {
       this.#obeySignOut();
       if (data === "request") this.#offerToken();
-      else if (this.#hasExpired && isValidOffer(data)) {
+      else if (this.#acceptsOffer && isValidOffer(data)) {
         this.use(data.token);
         this.onSignedIn();
       }
@@ -88,7 +89,7 @@ export class Session {
 
   use(token: string | null): void {
     this.#token = token;
-    this.#hasExpired = false;
+    this.#acceptsOffer = false;
     if (token === null) sessionStorage.removeItem(TOKEN_KEY);
     else sessionStorage.setItem(TOKEN_KEY, token);
   }
@@ -127,17 +128,16 @@ export class Session {
     this.#tabs.postMessage({ token: this.#token, signOut: lastSignOut() } satisfies TokenOffer);
   }
 
-  /** Takes the token of another tab of this browser, if there is one. */
-  async join(): Promise<void> {
-    if (this.#token !== null) return;
-    const other = new BroadcastChannel(CHANNEL);
-    const found = await new Promise<string | null>((resolve) => {
-      other.onmessage = ({ data }) => isValidOffer(data) && resolve(data.token);
-      other.postMessage("request");
-      setTimeout(() => resolve(null), HANDOVER_MILLIS);
-    });
-    other.close();
-    if (found !== null) this.use(found);
+  /**
+   * Requests the token of another tab. A response calls `onSignedIn`, also the late one of a busy tab.
+   * @returns true if a response has arrived in time
+   */
+  async join(): Promise<boolean> {
+    if (this.#token !== null) return false;
+    this.#acceptsOffer = true;
+    this.#tabs.postMessage("request");
+    await new Promise((resolve) => setTimeout(resolve, HANDOVER_MILLIS));
+    return this.#token !== null;
   }
 
   /** @returns the name of the user; null if the server does not know who it is */
@@ -148,6 +148,8 @@ export class Session {
       const { status } = await this.json(path, { method: "POST", body: review });
       const name: string = status.userInfo.username;
       if (name === "system:anonymous") return null;
+      // A user with a client certificate must not become the user of another tab.
+      this.#acceptsOffer = false;
       this.#offerToken();
       return name;
     } catch (error) {
@@ -171,7 +173,7 @@ export class Session {
     this.#obeySignOut();
     if (response.status === 401 && token !== null && token === this.#token) {
       this.use(null);
-      this.#hasExpired = true;
+      this.#acceptsOffer = true;
       this.onSignedOut();
     }
     throw await problemOf(response);
