@@ -3,10 +3,12 @@ import assert from "node:assert/strict";
 import { join } from "node:path";
 import type { Page } from "puppeteer-core";
 import { click, edit, press, shows, visit } from "../../system/browser.ts";
+import { trafficOf } from "../../system/web_ui_helpers.ts";
 import { TIMEOUT } from "../../until.ts";
 import {
   create,
   defineGadgets,
+  duringWrite,
   editorHas,
   editorText,
   hides,
@@ -83,6 +85,22 @@ async function fileIsReadAgain({ cluster, kubectl, page }: Operator): Promise<vo
   await press(page, "Apply");
   await shows(page, "ConfigMap right created");
   await kubectl.ok("get configmap right");
+}
+
+async function createNeedsNoScheduler({ page }: Operator): Promise<void> {
+  const { requests } = await trafficOf(page);
+  await visit(page, "#/create");
+  await paste(page, "{apiVersion: v1, kind: ConfigMap, metadata: {name: plain}}");
+  const apply = () => press(page, "Apply");
+  await page.setCacheEnabled(false);
+  await page.setOfflineMode(true);
+  await apply();
+  await shows(page, "The server can't be reached.");
+  await page.setOfflineMode(false);
+  await page.setCacheEnabled(true);
+  await duringWrite(page, apply, () => shows(page, "Applying…"));
+  await shows(page, "ConfigMap plain created");
+  assert.deepEqual(requests.filter((url) => url.includes("scheduler.js")), []);
 }
 
 async function statusOfOthersStays({ kubectl, page }: Operator): Promise<void> {
@@ -165,6 +183,7 @@ operatorTest("the UI changes what the user means, and no more", {
   "a drain counts all blockers, and Uncordon removes its result": blockersAreCounted,
   "a drain directly after a cordon": keysActInOrder,
   "a corrected file is read again": fileIsReadAgain,
+  "Create needs no scheduler, shows that it waits, and can try again": createNeedsNoScheduler,
   "the editor does not overwrite another client's status": statusOfOthersStays,
   "the server's warnings are shown": warningsAreShown,
   "Scale keeps an Enter while a slow server is read": scaleKeepsEnter,

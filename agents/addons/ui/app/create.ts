@@ -1,7 +1,7 @@
 /** Creates objects. An existing one is changed only after a preview, with server-side apply. */
 import { parseExactJson } from "../../../api/large_integers.ts";
 import type { KubeObject } from "../../../api/meta.ts";
-import type { Manifest } from "../scheduling/questions.ts";
+import type { Manifest } from "../yaml/manifests.ts";
 import type { Shell } from "./context.ts";
 import { type ApiResource, discover } from "./data/discovery.ts";
 import type { FieldRow } from "./fields.ts";

@@ -46,15 +46,6 @@ export interface NodeLoad {
   readonly usage: Readonly<Record<string, number>>;
 }
 
-/** An object of a file. */
-export interface Manifest {
-  readonly apiVersion: string;
-  readonly kind: string;
-  readonly namespace: string;
-  readonly name: string;
-  readonly json: string;
-}
-
 /** Parameters and result of each request, by name. */
 export interface Questions {
   explain: {
@@ -70,11 +61,6 @@ export interface Questions {
   nodes: {
     readonly parameters: { readonly at: string };
     readonly answer: readonly NodeLoad[];
-  };
-  /** Reads YAML and JSON; a problem names the line. */
-  manifests: {
-    readonly parameters: { readonly text: string };
-    readonly answer: readonly Manifest[];
   };
 }
 

@@ -18,7 +18,6 @@ import {
 import { publishedPolicy } from "../../../kube_scheduler/config/published.ts";
 import { findExplanation, runningConfig } from "../../../lab/explain/find_explanation.ts";
 import { ApiReader } from "./api_reader.ts";
-import { manifestsIn } from "./manifests.ts";
 import { nodeLoads, type NodeUsage } from "./node_loads.ts";
 import type { Question, Questions, WorkerResponse } from "./questions.ts";
 
@@ -61,8 +60,6 @@ const HANDLERS: Handlers = {
     ]);
     return nodeLoads(nodeList.items, podList.items, usage.items as unknown as NodeUsage[]);
   },
-
-  manifests: (_client, { text }) => Promise.resolve(manifestsIn(text)),
 };
 
 async function staleNoteOf(client: ApiReader, pod: KubeObject): Promise<string> {

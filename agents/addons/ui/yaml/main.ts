@@ -2,6 +2,7 @@
 import { parseYaml } from "../../../api/text/yaml.ts";
 
 export { formatYaml } from "../../../api/text/yaml.ts";
+export { manifestsIn } from "./manifests.ts";
 
 /** Errors: throws SyntaxError, also for a key that a map has twice. */
 export function parseStrictYaml(text: string): unknown {

@@ -4,12 +4,24 @@ import type * as library from "../../yaml/main.ts";
 
 export type Yaml = typeof library;
 
+/** A browser remembers a failed import, so the next attempt needs another URL. */
+let query = "";
+
+/** Errors: rejects with TypeError if the server can't be reached. */
+export async function loadYaml(): Promise<Yaml> {
+  try {
+    return await import(new URL(`yaml.js${query}`, location.href).href);
+  } catch (error) {
+    query = `?${Date.now()}`;
+    throw error;
+  }
+}
+
 /** @returns null until it is loaded. Errors: throws if it can't be, for the enclosing `Part`. */
 export function useYaml(): Yaml | null {
   const [yaml, setYaml] = useState<Yaml | Error | null>(null);
   useEffect(() => {
-    const { href } = new URL("yaml.js", location.href);
-    import(href).then(
+    loadYaml().then(
       setYaml,
       () => setYaml(new Error("its code was not loaded; reload the page")),
     );

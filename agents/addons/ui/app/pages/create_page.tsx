@@ -9,7 +9,7 @@ import { FieldTable } from "../components/field_table.tsx";
 import { FileChoice } from "../components/file_choice.tsx";
 import { describeProblem } from "../data/live_list.ts";
 import { linkTo } from "../route.ts";
-import { askScheduler } from "../data/scheduler_client.ts";
+import { loadYaml } from "../data/yaml_library.ts";
 import { YamlEditor } from "../components/yaml_editor.tsx";
 
 interface Result {
@@ -42,7 +42,8 @@ function useResults({ markUsed, text }: ReturnType<typeof useTypedText>) {
     run(async () => {
       const [results, defined] = [[] as Result[], new Set<string>()];
       show([]);
-      for (const manifest of await askScheduler(shell.session, "manifests", { text })) {
+      const { manifestsIn } = await loadYaml();
+      for (const manifest of manifestsIn(text)) {
         const { json, kind, name } = manifest;
         const outcome = await create(shell, manifest, defined.has(kind));
         if (kind === "CustomResourceDefinition" && outcome.kind !== "problem") {
@@ -82,6 +83,7 @@ export function CreatePage() {
         />
         <div class="buttons">
           <Button disabled={isBusy || text.trim() === ""}>Apply</Button>
+          {isBusy && <span role="status">Applying…</span>}
         </div>
       </Form>
       {problem && <p class="problem" role="alert">{problem}</p>}

@@ -1,7 +1,15 @@
 /** PURE. The objects in the text of the page Create. */
 import { objectsIn } from "../../../api/text/manifest_objects.ts";
 import { parseYaml } from "../../../api/text/yaml.ts";
-import type { Manifest } from "./questions.ts";
+
+/** An object of a file. */
+export interface Manifest {
+  readonly apiVersion: string;
+  readonly kind: string;
+  readonly namespace: string;
+  readonly name: string;
+  readonly json: string;
+}
 
 /** Errors: throws with the line of the problem. */
 export function manifestsIn(text: string): Manifest[] {
