@@ -9,6 +9,7 @@ import { HOLLOW, Kubectl, makeDataDir, startBalsa, startCluster } from "../../sy
 import { checkStop, systemTest } from "../../system/tools.ts";
 import { linkOf, startRelay, type Traffic, trafficOf } from "../../system/web_ui_helpers.ts";
 import { untilPasses } from "../../until.ts";
+import { pageText } from "./operator.ts";
 
 const DEFINITION = `apiVersion: apiextensions.k8s.io/v1
 kind: CustomResourceDefinition
@@ -100,6 +101,19 @@ systemTest(
           await kubectl.ok("create configmap restarted --from-literal=a=b");
           await shows(page, "default/restarted");
           await page.waitForSelector(".problem", { hidden: true });
+        });
+        await test.step("Explain loads its worker after an outage", async () => {
+          await kubectl.ok("run web --image=a");
+          await kubectl.until("get pod web", (text) => text.includes("Running"));
+          await cluster.stop();
+          const attempt = page.waitForRequest((request) => request.url().endsWith("scheduler.js"));
+          await visit(page, "#/explain/default/web");
+          await attempt;
+          await shows(page, "The server can't be reached.");
+          cluster = await startCluster(place);
+          await page.waitForSelector("[role=status].problem", { hidden: true });
+          assert.doesNotMatch(await pageText(page), /The worker failed/);
+          await shows(page, "The pod is on hollow-");
         });
         await test.step("a sign-out during an outage ends the session afterwards", async () => {
           const token = await page.evaluate(() => sessionStorage.getItem("balsa-token"));

@@ -54,6 +54,24 @@ async function explainFollows({ kubectl, page }: Operator): Promise<void> {
   await kubectl.ok("delete pods pinned gated");
 }
 
+/** At an earlier revision, no list changes that could cause another attempt. */
+async function workerLoadsAgain({ kubectl, page }: Operator): Promise<void> {
+  await create(kubectl, podOf("late", onNode("none")));
+  await page.evaluate(() => {
+    const Original = Worker;
+    globalThis.Worker = class extends Original {
+      constructor() {
+        super("missing.js");
+        globalThis.Worker = Original;
+      }
+    };
+  });
+  await visit(page, `#/explain/default/late?at=${await revisionOf(kubectl)}`);
+  await shows(page, "0 of 3 nodes are feasible");
+  assert.equal(await page.evaluate(() => Worker.name), "Worker");
+  await kubectl.ok("delete pod late");
+}
+
 async function mapFollowsTaints({ kubectl, page }: Operator): Promise<void> {
   await visit(page, "#/scheduler");
   await shows(page, /Every pod has a node[^]*Nodes 3/);
@@ -218,6 +236,7 @@ async function cutListsAreCounted({ kubectl, page }: Operator): Promise<void> {
 
 operatorTest("a page is live or names its time, and counts what it omits", {
   "Explain follows the cluster and the slider, and knows gates": explainFollows,
+  "Explain tries again if its worker was not loaded": workerLoadsAgain,
   "the map follows taints, and an error is no empty queue": mapFollowsTaints,
   "advice belongs to its input and to the present, and keeps its settings": adviceFollowsInput,
   "a fork's pages name the fork and its time": forkNamesItself,

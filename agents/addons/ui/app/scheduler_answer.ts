@@ -3,7 +3,8 @@ import { useEffect, useMemo, useRef, useState } from "preact/hooks";
 import type { Questions } from "../scheduling/questions.ts";
 import { useNow, useShell } from "./context.ts";
 import { describeProblem, type LiveList } from "./data/live_list.ts";
-import { askScheduler } from "./data/scheduler_client.ts";
+import { askScheduler, WorkerNotLoaded } from "./data/scheduler_client.ts";
+import { retryMillis } from "./data/while_visible.ts";
 
 const LOST_CONNECTION = /failed to fetch|networkerror|load failed/i;
 const PAUSE_MILLIS = 1_000;
@@ -16,7 +17,8 @@ interface Result<Answer> {
 }
 
 /**
- * An answer to other parameters is never returned. The caller reports a lost connection.
+ * An answer to other parameters is never returned. The question is repeated after a lost
+ * connection, which the caller reports, and if the worker's code was not loaded.
  * @param version changes with the objects on which the answer depends; null = not known yet
  */
 export function useSchedulerAnswer<Name extends keyof Questions>(
@@ -33,6 +35,7 @@ export function useSchedulerAnswer<Name extends keyof Questions>(
   useEffect(() => {
     if (version === null) return;
     let isCurrent = true;
+    let failures = 0;
     const read = async () => {
       if (!isCurrent) return;
       try {
@@ -40,12 +43,15 @@ export function useSchedulerAnswer<Name extends keyof Questions>(
         setLast({ key, version, result: { answer, millis: nowMillis } });
       } catch (error) {
         const problem = describeProblem(error);
-        if (!LOST_CONNECTION.test(problem)) setLast({ key, version, result: { problem } });
+        const isLost = LOST_CONNECTION.test(problem);
+        if (!isLost) setLast({ key, version, result: { problem } });
+        if (isLost || error instanceof WorkerNotLoaded) setTimeout(plan, retryMillis(failures++));
       }
       await new Promise((resolve) => setTimeout(resolve, PAUSE_MILLIS));
     };
     // Each request needs all pods, so changes during a request trigger only one more.
-    reading.current = reading.current.then(read);
+    const plan = () => void (reading.current = reading.current.then(read));
+    plan();
     return () => void (isCurrent = false);
   }, [key, version]);
   if (last.key !== key) return { isOutdated: true };

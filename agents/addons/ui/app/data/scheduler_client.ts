@@ -2,32 +2,40 @@
 import type { Questions, WorkerResponse } from "../../scheduling/questions.ts";
 import type { Session } from "./session.ts";
 
+/** The worker's code was not loaded. The next question loads it again. */
+export class WorkerNotLoaded extends Error {
+  override name = "WorkerNotLoaded";
+}
+
 let worker: Worker | null = null;
 let lastId = 0;
-const waiting = new Map<number, (answer: WorkerResponse) => void>();
+const waiting = new Map<number, PromiseWithResolvers<WorkerResponse>>();
 
-/** A worker's error lacks the server's response. */
-function loadingProblem(): Promise<string> {
-  return fetch("scheduler.js").then((response) => response.json())
-    .then(({ message }) => message, () => "its code can't be loaded");
+/** A worker's error lacks the server's response, and the browser's text for a lost connection. */
+async function loadingError(): Promise<WorkerNotLoaded> {
+  const reason = await fetch("scheduler.js").then((response) => response.json()).then(
+    ({ message }) => message,
+    (error) => error instanceof TypeError ? error.message : "its code can't be loaded",
+  );
+  return new WorkerNotLoaded(`The worker failed: ${reason}`);
 }
 
 function start(): Worker {
   const started = new Worker("scheduler.js");
   started.onmessage = ({ data }: MessageEvent<WorkerResponse>) => {
-    waiting.get(data.id)?.(data);
+    waiting.get(data.id)?.resolve(data);
     waiting.delete(data.id);
   };
-  started.onerror = async (event) => {
-    const message = event.message ?? await loadingProblem();
-    for (const [id, answer] of waiting) answer({ id, problem: `The worker failed: ${message}` });
+  started.onerror = async ({ message }) => {
+    const error = message ? new Error(`The worker failed: ${message}`) : await loadingError();
+    for (const { reject } of waiting.values()) reject(error);
     waiting.clear();
     worker = null;
   };
   return started;
 }
 
-/** Errors: rejects with the reason for the failure. */
+/** Errors: rejects with the reason for the failure, which can be a WorkerNotLoaded. */
 export async function askScheduler<Name extends keyof Questions>(
   session: Session,
   name: Name,
@@ -35,9 +43,10 @@ export async function askScheduler<Name extends keyof Questions>(
 ): Promise<Questions[Name]["answer"]> {
   worker ??= start();
   const id = ++lastId;
-  const answer = new Promise<WorkerResponse>((resolve) => waiting.set(id, resolve));
+  const answer = Promise.withResolvers<WorkerResponse>();
+  waiting.set(id, answer);
   worker.postMessage({ id, token: session.token, name, parameters });
-  const found = await answer;
+  const found = await answer.promise;
   if ("problem" in found) throw new Error(found.problem);
   return found.value as Questions[Name]["answer"];
 }
