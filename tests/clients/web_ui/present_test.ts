@@ -80,6 +80,9 @@ async function mapFollowsTaints({ kubectl, page }: Operator): Promise<void> {
   await kubectl.ok("taint node hollow-2 team=a:NoSchedule");
   await page.waitForSelector("option[value='taint team:NoSchedule']");
   await kubectl.ok("taint node hollow-2 team-");
+  await page.waitForSelector("option[value='taint team:NoSchedule']", { hidden: true });
+  await kubectl.ok("label node hollow-2 rack=a");
+  await page.waitForSelector("option[value='label rack']");
   await visit(page, "#/scheduler?at=99999999");
   await shows(page, "This cluster has no revision 99999999");
   assert.doesNotMatch(await pageText(page), /Every pod has a node/);
@@ -237,7 +240,7 @@ async function cutListsAreCounted({ kubectl, page }: Operator): Promise<void> {
 operatorTest("a page is live or names its time, and counts what it omits", {
   "Explain follows the cluster and the slider, and knows gates": explainFollows,
   "Explain tries again if its worker was not loaded": workerLoadsAgain,
-  "the map follows taints, and an error is no empty queue": mapFollowsTaints,
+  "the map follows taints and labels, and an error is no empty queue": mapFollowsTaints,
   "advice belongs to its input and to the present, and keeps its settings": adviceFollowsInput,
   "a fork's pages name the fork and its time": forkNamesItself,
   "a recreated pod has only its own Events": eventsOfPredecessor,

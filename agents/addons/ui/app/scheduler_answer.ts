@@ -5,6 +5,7 @@ import { useNow, useShell } from "./context.ts";
 import { describeProblem, type LiveList } from "./data/live_list.ts";
 import { askScheduler, WorkerNotLoaded } from "./data/scheduler_client.ts";
 import { retryMillis } from "./data/while_visible.ts";
+import { countChanges, type NodeChanges } from "./node_changes.ts";
 
 const LOST_CONNECTION = /failed to fetch|networkerror|load failed/i;
 const PAUSE_MILLIS = 1_000;
@@ -60,12 +61,11 @@ export function useSchedulerAnswer<Name extends keyof Questions>(
 
 /** Changes with the properties of nodes that scheduling depends on, but not with heartbeats. */
 export function useNodesVersion(nodes: LiveList | null): string {
+  const changes = useRef<NodeChanges>({ count: 0, rows: [] });
   return useMemo(() => {
     if (nodes === null) return "";
     const status = nodes.columns.findIndex(({ name }) => name === "Status");
-    const states = nodes.view.shown.map((
-      { cells, labels, name, size, traits },
-    ) => [name, cells[status], labels, size, traits?.taints]);
-    return JSON.stringify(states);
+    changes.current = countChanges(changes.current, nodes.view.shown, status);
+    return String(changes.current.count);
   }, [nodes, nodes?.version]);
 }
