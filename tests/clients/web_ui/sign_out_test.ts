@@ -5,7 +5,7 @@ import { click, press, shows, visit } from "../../system/browser.ts";
 import type { Kubectl } from "../../system/cluster.ts";
 import { deploymentOf } from "../../system/web_ui_helpers.ts";
 import { TIMEOUT, untilPasses } from "../../until.ts";
-import { editorHas, type Operator, operatorTest, pageText, paste } from "./operator.ts";
+import { editorHas, type Operator, operatorTest, pageText, paste, whileHeld } from "./operator.ts";
 
 const FORM = "input[type=password]";
 const SIGNED_IN = "button.leave";
@@ -40,30 +40,27 @@ async function openTab(page: Page, hash: string, expected = SIGNED_IN): Promise<
   return tab;
 }
 
-/** Stops the scripts of a tab, as a long computation does. @returns the function that ends it */
-async function occupy(tab: Page): Promise<() => Promise<void>> {
-  const tools = await tab.createCDPSession();
-  await tools.send("Debugger.enable");
-  const paused = new Promise((resolve) => tools.once("Debugger.paused", resolve));
-  const ended = tools.send("Runtime.evaluate", { expression: "debugger" });
-  await paused;
-  return async () => {
-    await tools.send("Debugger.resume");
-    await ended;
-    await tools.detach();
-  };
+/** Blocks the scripts of a tab with a synchronous request, as a long computation does. */
+async function whileBusy(tab: Page, meanwhile: () => Promise<Page>): Promise<Page> {
+  const block = () =>
+    void setTimeout(() => {
+      const request = new XMLHttpRequest();
+      request.open("GET", "/version?busy", false);
+      request.send();
+    });
+  let opened: Page;
+  await whileHeld(tab, { urlPattern: "*busy" }, () => tab.evaluate(block), async () => {
+    opened = await meanwhile();
+  });
+  return opened!;
 }
 
 async function busyTabResponds({ kubectl, page }: Operator): Promise<void> {
-  let release = await occupy(page);
-  const tab = await openTab(page, "#/list/nodes", FORM);
-  await release();
+  const openWithForm = () => openTab(page, "#/list/nodes", FORM);
+  const tab = await whileBusy(page, openWithForm);
   await shows(tab, "hollow-0");
 
-  release = await occupy(page);
-  await signOut(tab);
-  const late = await openTab(page, "#/list/nodes", FORM);
-  await release();
+  const late = await whileBusy(page, () => signOut(tab).then(openWithForm));
   await page.bringToFront();
   await page.waitForSelector(FORM);
   const hasToken = (one: Page) => one.evaluate(() => "balsa-token" in sessionStorage);
