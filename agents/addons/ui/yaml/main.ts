@@ -1,4 +1,4 @@
-/** YAML as the API server reads and writes it, for the pages that show an object's text. */
+/** YAML as the API server reads and writes it, for the pages that show or take an object's text. */
 import { parseYaml } from "../../../api/text/yaml.ts";
 
 export { formatYaml } from "../../../api/text/yaml.ts";
