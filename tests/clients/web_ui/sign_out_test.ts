@@ -5,9 +5,10 @@ import { click, press, shows, visit } from "../../system/browser.ts";
 import type { Kubectl } from "../../system/cluster.ts";
 import { deploymentOf } from "../../system/web_ui_helpers.ts";
 import { TIMEOUT, untilPasses } from "../../until.ts";
-import { editorHas, type Operator, operatorTest, pageText, paste } from "./operator.ts";
+import { editorHas, type Operator, operatorTest, pageText, paste, whileHeld } from "./operator.ts";
 
 const FORM = "input[type=password]";
+const SIGNED_IN = "button.leave";
 const SECRET = "#/object/secrets/default/payroll";
 
 async function createAdministrator(kubectl: Kubectl, name: string): Promise<string> {
@@ -30,18 +31,44 @@ async function signOut(page: Page): Promise<void> {
   await page.waitForSelector(FORM);
 }
 
-/** Opens another tab, which receives the token of the first. */
-async function openTab(page: Page, hash: string): Promise<Page> {
+/** Opens another tab, which by default receives the token of the first. */
+async function openTab(page: Page, hash: string, expected = SIGNED_IN): Promise<Page> {
   const tab = await page.browser().newPage();
   tab.setDefaultTimeout(page.getDefaultTimeout());
-  // The first tab can miss the short time for handing over its token.
-  await untilPasses(async () => {
-    await tab.goto("about:blank");
-    await tab.goto(page.url().replace(/#.*/, hash));
-    await tab.waitForSelector(`button.leave, ${FORM}`);
-    assert.equal(await tab.$(FORM), null);
-  });
+  await tab.goto(page.url().replace(/#.*/, hash));
+  await tab.waitForSelector(expected);
   return tab;
+}
+
+/** Blocks the scripts of a tab with a synchronous request, as a long computation does. */
+async function whileBusy(tab: Page, meanwhile: () => Promise<Page>): Promise<Page> {
+  const block = () =>
+    void setTimeout(() => {
+      const request = new XMLHttpRequest();
+      request.open("GET", "/version?busy", false);
+      request.send();
+    });
+  let opened: Page;
+  await whileHeld(tab, { urlPattern: "*busy" }, () => tab.evaluate(block), async () => {
+    opened = await meanwhile();
+  });
+  return opened!;
+}
+
+async function busyTabResponds({ kubectl, page }: Operator): Promise<void> {
+  const openWithForm = () => openTab(page, "#/list/nodes", FORM);
+  const tab = await whileBusy(page, openWithForm);
+  await shows(tab, "hollow-0");
+
+  const late = await whileBusy(page, () => signOut(tab).then(openWithForm));
+  await page.bringToFront();
+  await page.waitForSelector(FORM);
+  const hasToken = (one: Page) => one.evaluate(() => "balsa-token" in sessionStorage);
+  assert.equal(await hasToken(late), false);
+  await late.close();
+  await signIn(page, await createAdministrator(kubectl, "eve"));
+  assert.equal(await hasToken(tab), false);
+  await tab.close();
 }
 
 /** The ways in which a tab misses a sign-out. Each returns the function that ends the absence. */
@@ -164,6 +191,7 @@ async function expiredWorkStaysPrivate(operator: Operator): Promise<void> {
 }
 
 operatorTest("a sign-out holds in every tab, and the next user finds nothing of the former", {
+  "a new tab signs in when a busy tab responds, but not after a sign-out": busyTabResponds,
   "tabs that were absent stay signed in, unless the user has signed out": holdsInAbsentTabs,
   "a sign-out asks before it discards the work of another tab": asksForOtherTabs,
   "only the same user finds the work of an expired session": expiredWorkStaysPrivate,

@@ -3,7 +3,9 @@ import { useEffect, useMemo, useRef, useState } from "preact/hooks";
 import type { Questions } from "../scheduling/questions.ts";
 import { useNow, useShell } from "./context.ts";
 import { describeProblem, type LiveList } from "./data/live_list.ts";
-import { askScheduler } from "./data/scheduler_client.ts";
+import { askScheduler, WorkerNotLoaded } from "./data/scheduler_client.ts";
+import { retryMillis } from "./data/while_visible.ts";
+import { countChanges, type NodeChanges } from "./node_changes.ts";
 
 const LOST_CONNECTION = /failed to fetch|networkerror|load failed/i;
 const PAUSE_MILLIS = 1_000;
@@ -16,7 +18,8 @@ interface Result<Answer> {
 }
 
 /**
- * An answer to other parameters is never returned. The caller reports a lost connection.
+ * An answer to other parameters is never returned. The question is repeated after a lost
+ * connection, which the caller reports, and if the worker's code was not loaded.
  * @param version changes with the objects on which the answer depends; null = not known yet
  */
 export function useSchedulerAnswer<Name extends keyof Questions>(
@@ -33,6 +36,7 @@ export function useSchedulerAnswer<Name extends keyof Questions>(
   useEffect(() => {
     if (version === null) return;
     let isCurrent = true;
+    let failures = 0;
     const read = async () => {
       if (!isCurrent) return;
       try {
@@ -40,12 +44,15 @@ export function useSchedulerAnswer<Name extends keyof Questions>(
         setLast({ key, version, result: { answer, millis: nowMillis } });
       } catch (error) {
         const problem = describeProblem(error);
-        if (!LOST_CONNECTION.test(problem)) setLast({ key, version, result: { problem } });
+        const isLost = LOST_CONNECTION.test(problem);
+        if (!isLost) setLast({ key, version, result: { problem } });
+        if (isLost || error instanceof WorkerNotLoaded) setTimeout(plan, retryMillis(failures++));
       }
       await new Promise((resolve) => setTimeout(resolve, PAUSE_MILLIS));
     };
     // Each request needs all pods, so changes during a request trigger only one more.
-    reading.current = reading.current.then(read);
+    const plan = () => void (reading.current = reading.current.then(read));
+    plan();
     return () => void (isCurrent = false);
   }, [key, version]);
   if (last.key !== key) return { isOutdated: true };
@@ -54,12 +61,11 @@ export function useSchedulerAnswer<Name extends keyof Questions>(
 
 /** Changes with the properties of nodes that scheduling depends on, but not with heartbeats. */
 export function useNodesVersion(nodes: LiveList | null): string {
+  const changes = useRef<NodeChanges>({ count: 0, rows: [] });
   return useMemo(() => {
     if (nodes === null) return "";
     const status = nodes.columns.findIndex(({ name }) => name === "Status");
-    const states = nodes.view.shown.map((
-      { cells, labels, name, size, traits },
-    ) => [name, cells[status], labels, size, traits?.taints]);
-    return JSON.stringify(states);
+    changes.current = countChanges(changes.current, nodes.view.shown, status);
+    return String(changes.current.count);
   }, [nodes, nodes?.version]);
 }
