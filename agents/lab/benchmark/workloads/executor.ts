@@ -32,6 +32,7 @@ import {
   type CreateJobs,
   type CreateNodes,
   type CreatePods,
+  defaultNamespaceOf,
   type DeletePods,
   type Operation,
   podCountOf,
@@ -168,10 +169,14 @@ export class Executor {
 
   /** @returns the creations of pods in an operation, with their namespaces */
   #podOperations(it: Operation, index: number): (readonly [CreatePods, string])[] {
-    if (it.opcode === "createPods") return [[it, it.namespace ?? `namespace-${index}`]];
+    if (it.opcode === "createPods") return [[it, this.#namespaceOf(it, index)]];
     if (it.opcode !== "createPodSets") return [];
     const length = this.#count(it.count);
     return Array.from({ length }, (_, i) => [it.createPods, `${it.namespacePrefix}-${i}`]);
+  }
+
+  #namespaceOf({ namespace }: CreatePods | CreateJobs | Churn, index: number): string {
+    return namespace ?? defaultNamespaceOf(this.#selected, index);
   }
 
   async #announceNodes(): Promise<void> {
@@ -196,7 +201,7 @@ export class Executor {
         for (const it of this.#podOperations(operation, index)) await this.#createPods(...it);
         return;
       case "createJobs":
-        return this.#createJobs(operation, operation.namespace ?? `namespace-${index}`);
+        return this.#createJobs(operation, this.#namespaceOf(operation, index));
       case "replay":
         return this.#replay(operation);
       case "createAny": {
@@ -213,7 +218,7 @@ export class Executor {
       case "allocResourceClaims":
         return allocateClaims(this.#deps.client, operation.namespace);
       case "churn":
-        return this.#churn(operation, operation.namespace ?? `namespace-${index}`);
+        return this.#churn(operation, this.#namespaceOf(operation, index));
       case "barrier":
         return this.#barrier(operation);
       case "sleep":

@@ -77,6 +77,15 @@ const CONFIG = `
   - {opcode: barrier}
   workloads:
   - {name: 3Nodes, labels: [short], params: {nodes: 3}}
+- name: Sets
+  defaultPodTemplatePath: pod.yaml
+  workloadTemplate:
+  - {opcode: createNodes, count: 1}
+  - {opcode: createPodSets, count: 3, namespacePrefix: set, createPodsOp: {count: 1}}
+  - {opcode: startCollectingMetrics, namespaces: [namespace-5]}
+  - {opcode: createPods, count: 2}
+  - {opcode: stopCollectingMetrics}
+  workloads: [{name: 1Node}]
 - name: Devices
   workloadTemplate: [{opcode: reboot}]
 `;
@@ -93,4 +102,6 @@ Deno.test("files in upstream's format run, and what is not supported is named", 
   const signatures: unknown[] = [];
   assert.equal(await run(selectWorkloads(config.testCases, "Spread")[0], signatures), 6);
   assert.deepEqual(signatures, [0, 0, 0, 1, 1, 2, 3, 4, 5].map((it) => `signature-label-${it}`));
+  // Each set counts as an operation in the number of a default namespace.
+  assert.equal(await run(selectWorkloads(config.testCases, "Sets")[0]), 2);
 });

@@ -66,7 +66,7 @@ export interface CreatePods extends Templated {
   readonly signatureBatchSize?: Count;
   /** Default: the case's own. */
   readonly template?: TemplateSource;
-  /** Default: `namespace-` and the number of the operation. */
+  /** Default: that of `defaultNamespaceOf`. */
   readonly namespace?: string;
   readonly collectMetrics?: boolean;
   readonly skipWaitToCompletion?: boolean;
@@ -263,6 +263,14 @@ export function resolveCount(count: Count, params: Params): number {
 
 export function podCountOf({ count, countMultiplier = 1 }: CreatePods, params: Params): number {
   return resolveCount(count, params) * resolveCount(countMultiplier, params);
+}
+
+/** Upstream numbers the operations after it has replaced `createPodSets` with one for each set. */
+export function defaultNamespaceOf({ testCase, workload }: Selected, index: number): string {
+  const position = testCase.operations.slice(0, index)
+    .map((it) => it.opcode === "createPodSets" ? resolveCount(it.count, workload.params) : 1)
+    .reduce((sum, count) => sum + count, 0);
+  return `namespace-${position}`;
 }
 
 /** @param filters labels that it must have, or lack if they begin with `-`; a `+` is optional */
