@@ -91,7 +91,7 @@ export async function runOnce(
   retain?.({ cluster, executor, informers, meters, scheduler });
   await Promise.race([executor.run(), failed.promise]);
   await scheduler[Symbol.asyncDispose]();
-  const measured = await meters.read(client);
+  const measured = await meters.read(client, executor.minCounts);
   const notes = [...measured.notes, ...unappliedOf(plan)];
   return { nodes: executor.nodeCount, readyMillis, ...measured, notes };
 }

@@ -9,7 +9,7 @@ import type { Client } from "../../../client/client.ts";
 import { StartupError } from "../../../machine/startup_error.ts";
 import type { Measurements, PodTimes, Usage } from "../measurements.ts";
 import type { Driven, Pace } from "../pace.ts";
-import { gangOf } from "../profiles/addressing.ts";
+import { gangOf, type MinCounts } from "../profiles/addressing.ts";
 import type { RunPlan } from "../run_plan.ts";
 import { usesDevices } from "../workloads/devices.ts";
 import type { Phase } from "../workloads/executor.ts";
@@ -117,11 +117,14 @@ export class Meters {
   }
 
   /** Errors: rejects with ApiError, StartupError. */
-  async read(client: Client): Promise<Omit<Measurements, "nodes" | "readyMillis">> {
+  async read(
+    client: Client,
+    minCounts?: MinCounts,
+  ): Promise<Omit<Measurements, "nodes" | "readyMillis">> {
     const { driven, history: { events, waits }, plan, requests } = this.#deps;
     const wallMicros = this.#wallMicros;
     const { fromMicros } = this.#spans[0];
-    const { pods: bound, objects, lastMicros } = this.#pods();
+    const { pods: bound, objects, lastMicros } = this.#pods(minCounts);
     const replayed = this.#spans[0].phase.replayed?.();
     const pods = replayed?.pods ?? bound;
     const { items } = await client.list(namespaces);
@@ -148,6 +151,7 @@ export class Meters {
       toMicros: plan.time === "virtual" ? this.#lastEventMicros() : lastMicros,
       isTimed: plan.time === "virtual" || plan.workload.testCase.operations
         .some((it) => it.opcode === "replay" && lengthMillisOf(it.trace) > 0),
+      minCounts,
       isPlaceholder: driven.isIgnored,
       // A synchronous store hides concurrent requests, but no virtual time passes between them.
       reorderMicros: plan.time === "virtual"
@@ -202,10 +206,11 @@ export class Meters {
   }
 
   /** @returns the measured pods, and the time of the last binding on the clock of the history */
-  #pods(): { pods: PodTimes[]; objects: Pod[]; lastMicros: number } {
+  #pods(minCounts?: MinCounts): { pods: PodTimes[]; objects: Pod[]; lastMicros: number } {
     const { driven, history } = this.#deps;
     let lastMicros = this.#spans[0].fromMicros;
-    const gangs = new Map<string, { size: number; bound: number; lastMicros: number }>();
+    const boundOfGangs = new Map<string, number>();
+    const gangStarts = new Map<string, number>();
     const found = history.events.flatMap((event) => {
       if (event.kind !== "bound" || driven.isIgnored(event.pod)) return [];
       const { atMicros, createdMicros, pod: { metadata, spec } } = event;
@@ -220,16 +225,17 @@ export class Meters {
       // The time that an earlier pod has waited before the phase is not measured.
       const sinceMicros = Math.max(createdMicros, span.fromMicros);
       const times = { createdMicros: sinceMicros - origin, boundMicros: atMicros - origin };
-      const { name: key = "", size = 0 } = gangOf(event.pod) ?? {};
-      const bound = (gangs.get(key)?.bound ?? 0) + 1;
-      if (key !== "") gangs.set(key, { size, bound, lastMicros: times.boundMicros });
+      const { name: key = "", size = 0 } = gangOf(event.pod, minCounts) ?? {};
+      const bound = (boundOfGangs.get(key) ?? 0) + 1;
+      boundOfGangs.set(key, bound);
+      if (bound === size) gangStarts.set(key, times.boundMicros);
       return [{ key, object: event.pod, pod: { ...times, name, node: spec.nodeName! } }];
     });
-    // A gang starts with its last pod.
+    // A gang starts with the last pod that it needs. A PodGroup can have further pods.
     const pods = found.map(({ key, pod }) => {
-      const gang = gangs.get(key);
-      if (gang === undefined || gang.bound < gang.size) return pod;
-      return { ...pod, waitedMicros: gang.lastMicros - pod.createdMicros };
+      const startMicros = gangStarts.get(key);
+      if (startMicros === undefined) return pod;
+      return { ...pod, waitedMicros: Math.max(startMicros, pod.boundMicros) - pod.createdMicros };
     });
     return { pods, objects: found.map(({ object }) => object), lastMicros };
   }

@@ -181,6 +181,29 @@ Deno.test("a phase includes the writes after its last binding, and a gang waits 
   assert.deepEqual(run.pods.map(({ waitedMicros }) => waitedMicros), [8, 8]);
 });
 
+Deno.test("the pods of a PodGroup are a gang of its minCount", async () => {
+  const read = async (minCount: number) => {
+    const member = { schedulingGroup: { podGroupName: "g" } };
+    const events = [node("a"), ...[3, 5, 8].map((at) => bound(pod(`p${at}`, "a", member), at))];
+    const times = [0, 10];
+    const meters = new Meters({
+      plan: PLAN,
+      history: { events, waits: new Map() },
+      pace: { ...REAL_TIME, nowMicros: () => times.shift() },
+      requests: null,
+      driven: { pids: () => [], isIgnored: () => false },
+    } as unknown as MeterDeps);
+    await meters.observe({ namespaces: ["default"], pods: 3, isMeasured: true }, async () => {});
+    const client = { list: () => Promise.resolve({ items: [] }) } as unknown as Client;
+    return await meters.read(client, new Map([["default/g", minCount]]));
+  };
+  const whole = await read(2);
+  assert.deepEqual(whole.pods.map(({ waitedMicros }) => waitedMicros), [5, 5, 8]);
+  assert.deepEqual(whole.violations, []);
+  const partial = await read(4);
+  assert.deepEqual(partial.violations.map(({ rule }) => rule), ["Gang"]);
+});
+
 Deno.test("a scheduler can rest while it repeats the Events of waiting pods", async () => {
   const requests = new RequestMeter();
   const handle = requests.intercept(() => Promise.resolve({ status: 200 } as ApiResponse));

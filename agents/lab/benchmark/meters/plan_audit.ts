@@ -15,7 +15,7 @@ import { encodeNode } from "../../../kube_scheduler/encode.ts";
 import { PodEncoder } from "../../../kube_scheduler/pod_encoder.ts";
 import { ClusterMeter } from "../../simulation/engine/cluster_meter.ts";
 import type { NeedlessVictims, Placement, Violation } from "../measurements.ts";
-import { gangOf } from "../profiles/addressing.ts";
+import { gangOf, type MinCounts } from "../profiles/addressing.ts";
 import { GPU } from "../workloads/trace_objects.ts";
 import type { HistoryEvent, Wait } from "./history.ts";
 import { GangAudit, type Move } from "./plan_gang_audit.ts";
@@ -35,6 +35,7 @@ export interface AuditInput {
   readonly isTimed: boolean;
   /** Extended resources that devices provide. */
   readonly deviceResources?: ReadonlySet<string>;
+  readonly minCounts?: MinCounts;
   readonly isPlaceholder: (pod: Pod) => boolean;
   /** The most by which a binding can overtake another; null = they were sent one at a time. */
   readonly reorderMicros: number | null;
@@ -156,7 +157,7 @@ class Replay {
         this.#suspects.add(row.uid);
       } else this.#report(rule, describe(row, nodeName, reason));
     }
-    const gang = gangOf(pod);
+    const gang = gangOf(pod, this.#input.minCounts);
     if (gang !== undefined) {
       this.#gangs.bind(gang, row.uid, nodeName, (undone) => this.#hadRoom(row, nodeName, undone));
     }
@@ -220,7 +221,7 @@ class Replay {
     if (!this.#input.isPlaceholder(pod)) {
       this.#gangs.record(placed.nodeName, { row: placed.pod, isAdded: false });
     }
-    const gang = gangOf(pod);
+    const gang = gangOf(pod, this.#input.minCounts);
     if (gang !== undefined) this.#gangs.remove(gang, placed.pod.uid, isDeleted);
     const { pod: row, nodeName: node } = placed;
     const { fromMicros, isPlaceholder, isVictim } = this.#input;

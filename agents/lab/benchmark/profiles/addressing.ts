@@ -11,10 +11,18 @@ export interface Gang {
   readonly size: number;
 }
 
+/** The `minCount` of the PodGroups that a workload has created, by `namespace/name`. */
+export type MinCounts = ReadonlyMap<string, number>;
+
 /** @returns the gang of a pod, with its namespace in the name */
-export function gangOf({ metadata: { namespace, annotations } }: KubeObject): Gang | undefined {
+export function gangOf({ metadata, spec }: KubeObject, minCounts?: MinCounts): Gang | undefined {
+  const { annotations, namespace } = metadata;
   const [name, size] = annotations?.[GANG]?.split("/") ?? [];
-  return size === undefined ? undefined : { name: `${namespace}/${name}`, size: Number(size) };
+  if (size !== undefined) return { name: `${namespace}/${name}`, size: Number(size) };
+  const groupName = spec?.schedulingGroup?.podGroupName;
+  if (groupName === undefined) return undefined;
+  const minCount = minCounts?.get(`${namespace}/${groupName}`);
+  return minCount === undefined ? undefined : { name: `${namespace}/${groupName}`, size: minCount };
 }
 
 export function patched<T>(object: T, patch: object): T {

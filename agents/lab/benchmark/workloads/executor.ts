@@ -9,7 +9,7 @@ import type { InformerSet } from "../../../client/informer_set.ts";
 import { runControllerManager } from "../../../controller_manager/run.ts";
 import { runHollowNodes } from "../../../hollow/run.ts";
 import { type Clock, sleep } from "../../../machine/clock.ts";
-import type { Addressing } from "../profiles/addressing.ts";
+import type { Addressing, MinCounts } from "../profiles/addressing.ts";
 import { allocateClaims, createDriver, usesDevices } from "./devices.ts";
 import { inParallel, ObjectWriter } from "./object_writer.ts";
 import type { Progress } from "./progress.ts";
@@ -94,6 +94,7 @@ export class Executor {
   readonly #writer: ObjectWriter;
   /** Pods that no operation has waited for yet, by namespace. */
   readonly #pending = new Map<string, number>();
+  readonly #minCounts = new Map<string, number>();
   readonly #background: Promise<void>[] = [];
   readonly #components: { stop(): Promise<void> }[] = [];
   #isOver = false;
@@ -111,6 +112,10 @@ export class Executor {
   /** Nodes that were created so far. */
   get nodeCount(): number {
     return this.#nodeCount;
+  }
+
+  get minCounts(): MinCounts {
+    return this.#minCounts;
   }
 
   /** Errors: rejects with ApiError, NotServed, and Stalled if pods are not scheduled. */
@@ -447,8 +452,15 @@ export class Executor {
     else await deleting;
   }
 
-  #createAny(template: Template, namespace?: string): Promise<KubeObject> {
-    return this.#writer.createWhole(this.#addressed(template, namespace), { namespace });
+  async #createAny(template: Template, namespace?: string): Promise<KubeObject> {
+    const addressed = this.#addressed(template, namespace);
+    const created = await this.#writer.createWhole(addressed, { namespace });
+    const { metadata, spec } = created;
+    const minCount = spec?.schedulingPolicy?.gang?.minCount;
+    if (template.kind === "PodGroup" && minCount !== undefined) {
+      this.#minCounts.set(`${metadata.namespace}/${metadata.name}`, minCount);
+    }
+    return created;
   }
 
   #addressed(template: Template, namespace = ""): Template {
