@@ -98,6 +98,17 @@ Deno.test("a template has an index, a count and arithmetic, and null is absent",
   assert.throws(() => objectsOf("a: {{DivideInt 1 .Index}}", 1), /divides by zero/);
 });
 
+Deno.test("an object is decoded strictly, but the case of its fields is ignored", () => {
+  const podOf = (container: string) =>
+    objectsOf(`{apiVersion: v1, kind: Pod, spec: {containers: [${container}]} }`, 1)[0];
+  assert.deepEqual(
+    podOf("{name: c, Resources: {requests: {cpu: 0.2} } }").spec,
+    { containers: [{ name: "c", resources: { requests: { cpu: "200m" } } }] },
+  );
+  assert.throws(() => podOf("{resorces: {} }"), /unknown field "spec.containers\[0\].resorces"/);
+  assert.throws(() => podOf("{ports: 80}"), /cannot unmarshal number/);
+});
+
 Deno.test("a template has parameters, comparisons, JSON, and ranges over numbers", () => {
   const text = `{{$count := (or .count 2) | Int}}
 a: [{{range $at := $count}}{{if ge $at ($.first | Int)}}{{$at}},{{end}}{{end}}]

@@ -2,6 +2,10 @@
  * PURE. The objects of an operation, for benchmarks and simulations.
  * Source: the template functions and node strategies of scheduler_perf (v1.37).
  */
+import type { KubeObject } from "../../../api/meta.ts";
+import { resources } from "../../../api/resources.ts";
+import { mustTypeInfo } from "../../../api/schema/fields.ts";
+import { checkAs } from "../../../api/schema/strict.ts";
 import { parseYaml } from "../../../api/text/yaml.ts";
 import {
   BUILT_IN_FUNCTIONS,
@@ -9,6 +13,7 @@ import {
   parseTemplate,
   type Template as Render,
 } from "../../../hollow/stages/go_template.ts";
+import { builtInKindOf } from "../../sources/built_in_kind.ts";
 import { nodeDefault } from "./nodes.ts";
 import { podDefault } from "./pods.ts";
 import {
@@ -57,7 +62,37 @@ export function parseObject(text: string): Template {
   if (typeof value !== "object" || value === null || Array.isArray(value)) {
     throw new SyntaxError("it is not an object");
   }
-  return { metadata: {}, ...JSON.parse(JSON.stringify(value, (_, it) => it ?? undefined)) };
+  const object = JSON.parse(JSON.stringify(value, (_, it) => it ?? undefined));
+  return { metadata: {}, ...decode(object) };
+}
+
+/**
+ * Decodes strictly, as upstream does. The benchmark's client calls the API server directly, which
+ * therefore doesn't decode. Unknown kinds are returned unchanged.
+ */
+function decode(object: KubeObject): object {
+  const kind = builtInKindOf(object);
+  const resource = resources.find((it) => it.kind === kind);
+  if (resource === undefined) return object;
+  const checked = checkAs(resource, respelled(object, resource.typeName));
+  if (checked.kind === "error") throw new SyntaxError(checked.message);
+  if (checked.unknown.length > 0) throw new SyntaxError(`a ${kind} has the ${checked.unknown[0]}`);
+  return checked.value;
+}
+
+/** Upstream's decoder ignores the case of field names, and its own templates rely on that. */
+function respelled(value: unknown, typeName: string): unknown {
+  if (typeof value !== "object" || value === null) return value;
+  if (Array.isArray(value)) return value.map((it) => respelled(it, typeName));
+  const { byName } = mustTypeInfo(typeName);
+  const entries = Object.entries(value).map(([key, inner]) => {
+    const field = byName.get(key) ??
+      byName.values().find(({ name }) => name.toLowerCase() === key.toLowerCase());
+    if (field === undefined) return [key, inner];
+    const hasFields = field.kind === "message" && field.container !== "map";
+    return [field.name, hasFields ? respelled(inner, field.ref) : inner];
+  });
+  return Object.fromEntries(entries);
 }
 
 /** Errors: throws SyntaxError. */
