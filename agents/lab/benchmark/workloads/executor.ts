@@ -405,19 +405,20 @@ export class Executor {
     await this.#settle();
     const { mode, number = 0, templates, intervalMillis } = operation;
     const alive: KubeObject[][] = templates.map(() => []);
-    const turn = async (template: Template, at: number) => {
+    const turn = async (template: Template, at: number, tick: number) => {
       const old = alive[at];
-      if (mode === "recreate" && old.length === number) {
-        for (const object of old.splice(0)) await this.#writer.delete(object);
+      // As upstream, it deletes the objects one per interval, after it has created all of them.
+      if (mode === "recreate" && tick % (2 * number) >= number) {
+        await this.#writer.delete(old.shift()!);
       } else if (number === 0 || old.length < number) {
         old.push(await this.#createAny(template, namespace));
       }
     };
     this.#background.push((async () => {
-      for (;;) {
+      for (let tick = 0;; tick++) {
         await sleep(this.#deps.clock, intervalMillis);
         if (this.#isOver) return;
-        for (let i = 0; i < templates.length; i++) await turn(templates[i], i);
+        for (let i = 0; i < templates.length; i++) await turn(templates[i], i, tick);
       }
     })());
   }

@@ -1,5 +1,6 @@
 /** Tests of the workloads at their smallest sizes, with the scheduler in the server's process. */
 import assert from "node:assert/strict";
+import type { KubeObject } from "../../../api/meta.ts";
 import { pods } from "../../../api/resources.ts";
 import { createInProcessClient } from "../../../client/in_process.ts";
 import { InformerSet } from "../../../client/informer_set.ts";
@@ -10,8 +11,9 @@ import { Addressing } from "../profiles/addressing.ts";
 import { BALSA } from "../profiles/built_in.ts";
 import { parseProfile } from "../profiles/profile.ts";
 import { TEST_CASES } from "./cases/mod.ts";
-import { Executor } from "./executor.ts";
+import { Executor, type ExecutorDeps } from "./executor.ts";
 import { readPerformanceConfig } from "../../workloads/scheduler_perf/performance_config.ts";
+import { podDefault } from "../../workloads/scheduler_perf/pods.ts";
 import { Progress } from "./progress.ts";
 import { type Selected, selectWorkloads } from "../../workloads/scheduler_perf/workload.ts";
 
@@ -89,6 +91,34 @@ const CONFIG = `
 - name: Devices
   workloadTemplate: [{opcode: reboot}]
 `;
+
+Deno.test("churn creates its objects one per interval, and deletes them in the same way", async () => {
+  const steps: string[] = [];
+  const done = Promise.withResolvers<void>();
+  const client = {
+    create(_: unknown, object: KubeObject) {
+      if (object.kind === "Pod") steps.push("+");
+      return Promise.resolve(object);
+    },
+    delete() {
+      steps.push("-");
+      return Promise.resolve();
+    },
+  };
+  const after = (millis: number, callback: () => void) => {
+    // The workload's own sleep ends after five intervals.
+    if (millis > 1) void done.promise.then(callback);
+    else steps.push(" ");
+    if (steps.length > 10) done.resolve();
+    return millis > 1 ? () => {} : clock.after(0, callback);
+  };
+  const churn = { mode: "recreate", number: 2, templates: [podDefault], intervalMillis: 1 };
+  const operations = [{ opcode: "churn", ...churn }, { opcode: "sleep", seconds: 1 }];
+  const deps = { client, clock: { after }, addressing: new Addressing(parseProfile(BALSA)) };
+  const selected = { testCase: { operations }, workload: { params: {} } };
+  await new Executor(deps as unknown as ExecutorDeps, selected as unknown as Selected).run();
+  assert.equal(steps.join("").trim(), "+ + - - +");
+});
 
 Deno.test("files in upstream's format run, and what is not supported is named", async () => {
   const directory = await Deno.makeTempDir();

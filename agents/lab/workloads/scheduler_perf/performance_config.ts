@@ -213,12 +213,17 @@ class CaseReader {
       }
       case "churn": {
         const paths = it.optional("templatePaths", texts) ?? [];
+        const mode = it.required("mode", z.enum(["create", "recreate"]));
+        const number = mode === "create"
+          ? it.optional("number", rate)
+          : it.required("number", z.int().min(1));
         return {
           opcode,
-          mode: it.required("mode", z.enum(["create", "recreate"])),
+          mode,
+          number,
           templates: await Promise.all(paths.map((path) => this.#object(path))),
           intervalMillis: it.optional("intervalMilliseconds", rate) || 500,
-          ...{ number: it.optional("number", rate), namespace: it.optional("namespace", text) },
+          namespace: it.optional("namespace", text),
         };
       }
       default:
