@@ -16,8 +16,14 @@ export type HistoryEvent =
   & (
     | { readonly kind: "node"; readonly node: Node }
     | { readonly kind: "nodeGone"; readonly name: string }
-    /** @param createdMicros of the pod, or of its Job */
-    | { readonly kind: "bound"; readonly pod: Pod; readonly createdMicros: number }
+    | {
+      readonly kind: "bound";
+      readonly pod: Pod;
+      /** The creation of the pod, or of its Job. */
+      readonly createdMicros: number;
+      /** The number of pods that were created before it; absent = unknown. */
+      readonly ordinal?: number;
+    }
     /** A bound pod has other labels, or was resized. */
     | { readonly kind: "changed"; readonly pod: Pod }
     /** A bound pod has finished, or was deleted before that. */
@@ -35,7 +41,7 @@ export interface Wait {
 export class History {
   readonly events: HistoryEvent[] = [];
   /** By the uid of a pod, in the order of creation. */
-  readonly waits = new Map<string, Wait>();
+  readonly waits = new Map<string, Wait & { readonly ordinal: number }>();
   /** By the uid of a Job. */
   readonly #createdMicros = new Map<string, number>();
 
@@ -63,6 +69,7 @@ export class History {
     const { uid, ownerReferences } = pod.metadata;
     if (!this.waits.has(uid!)) {
       this.waits.set(uid!, {
+        ordinal: this.waits.size,
         priority: pod.spec.priority ?? 0,
         fromMicros: atMicros,
         toMicros: Infinity,
@@ -78,7 +85,7 @@ export class History {
     if (!old?.spec.nodeName) {
       const ofJob = this.#createdMicros.get(ownerReferences?.[0]?.uid ?? "");
       const createdMicros = ofJob ?? wait.fromMicros;
-      this.events.push({ kind: "bound", pod, createdMicros, atMicros });
+      this.events.push({ kind: "bound", pod, createdMicros, ordinal: wait.ordinal, atMicros });
     } else if (
       old.metadata.generation !== pod.metadata.generation ||
       !equalJson(old.metadata.labels, pod.metadata.labels)

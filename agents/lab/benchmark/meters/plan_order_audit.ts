@@ -21,6 +21,9 @@ export const DEPEND_ON_ORDER: ReadonlySet<string> = new Set([SPREAD, "InterPodAf
 /** A longer pause between two bindings counts as this part of the window: the machine can stall. */
 const MAX_PAUSE_SHARE = 1 / 10;
 
+/** A scheduler can decide this many bindings out of turn, although the stored order hides that. */
+const HIDDEN_BINDINGS = 12;
+
 export interface OrderInput {
   readonly events: readonly HistoryEvent[];
   readonly namespaces: ReadonlyMap<string, Labels>;
@@ -40,6 +43,9 @@ export interface PlacedPod {
 interface Binding extends PlacedPod {
   readonly createdMicros: number;
   readonly atMicros: number;
+  /** The place of the pod in the order of creation, and the highest one of all bindings so far. */
+  readonly ordinal: number;
+  readonly highestOrdinal: number;
   /** Its time without the long pauses before it. */
   readonly activeMicros: number;
   /** True once the replay has put the pod on its node. */
@@ -78,13 +84,16 @@ class ReorderedReplay {
     this.#profile = { ...profile, filters };
     for (const event of input.events) {
       if (event.kind !== "bound") continue;
-      const { pod, atMicros, createdMicros } = event;
+      const { pod, atMicros, createdMicros, ordinal = 0 } = event;
+      const previous = this.#bindings.at(-1);
       this.#bindings.push({
         pod: input.rowOf(pod),
         nodeName: pod.spec.nodeName!,
         createdMicros,
         atMicros,
-        activeMicros: this.#activeMicrosAt(atMicros, this.#bindings.at(-1)),
+        ordinal,
+        highestOrdinal: Math.max(ordinal, previous?.highestOrdinal ?? 0),
+        activeMicros: this.#activeMicrosAt(atMicros, previous),
         isApplied: false,
       });
     }
@@ -150,7 +159,7 @@ class ReorderedReplay {
     if (this.#wasValid(suspect)) return true;
     // The run already has a violation, and one search for each binding would take too long.
     if (suspect.activeMicros <= this.#searchedMicros) return false;
-    const untilMicros = suspect.activeMicros + this.#input.reorderMicros;
+    const untilMicros = this.#endOfOvertaken(suspect);
     for (;;) {
       const overtaken = this.#firstValid(suspect, untilMicros);
       if (overtaken === undefined) break;
@@ -160,6 +169,22 @@ class ReorderedReplay {
     if (this.#wasValid(suspect)) return true;
     this.#searchedMicros = untilMicros;
     return false;
+  }
+
+  /**
+   * Schedulers take pods about in the order of their creation, so overtaking shows as an older pod
+   * that is stored later. Without this limit, any run that is shorter than the window would be valid
+   * if only its last state is.
+   * @returns the active time of the last binding that a suspect can have overtaken
+   */
+  #endOfOvertaken(suspect: Binding): number {
+    const untilMicros = suspect.activeMicros + this.#input.reorderMicros;
+    const bindings = this.#bindings;
+    let last = this.#next - 1;
+    for (let at = this.#next; bindings[at]?.activeMicros <= untilMicros; at++) {
+      if (bindings[at].ordinal <= suspect.highestOrdinal) last = at;
+    }
+    return Math.min(untilMicros, bindings[last + HIDDEN_BINDINGS]?.activeMicros ?? Infinity);
   }
 
   /** @returns the first later binding that can have been decided before a suspect, and is valid now */

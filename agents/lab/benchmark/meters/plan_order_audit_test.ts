@@ -36,7 +36,8 @@ function pod(id: number, nodeName: string, spec: object, app = "x"): Pod {
 }
 
 function bound(pod: Pod, atMicros: number): HistoryEvent {
-  return { kind: "bound", pod, atMicros, createdMicros: 0 };
+  const ordinal = Number(pod.metadata.uid!.slice(1));
+  return { kind: "bound", pod, atMicros, createdMicros: 0, ordinal };
 }
 
 /** @returns the violated rules */
@@ -80,6 +81,35 @@ Deno.test("valid spreading is no violation, however its bindings overtake each o
     }),
     { numRuns: 20 },
   ));
+
+Deno.test("valid spreading is no violation at any speed, delay and order of decisions", () =>
+  fc.assert(
+    fc.property(
+      fc.nat(),
+      fc.integer({ min: 1, max: 5 }),
+      fc.constantFrom(2, 5, 10, 20, 50, 300),
+      fc.constantFrom(1, 3, 10, 20, 100),
+      (seed, maxSkew, mostOvertaken, mostOutOfTurn) => {
+        const random = new SeededRandom(seed);
+        const pods = spreadPods(600, maxSkew, random);
+        const events = pods.map((pod, at) => ({
+          ...bound(pod, 1000 * (at + random.below(mostOvertaken))),
+          ordinal: at + random.below(mostOutOfTurn),
+        }));
+        assert.deepEqual(rulesOf(events), []);
+      },
+    ),
+    { numRuns: 60 },
+  ));
+
+Deno.test("a fast scheduler that ignores spreading is caught, although the zones end even", () => {
+  const random = new SeededRandom(1);
+  const events = Array.from({ length: 900 }, (_, id) => {
+    const zone = ZONES[Math.floor(id / 50) % 3];
+    return bound(pod(id, zone, spread(5)), 1000 * (id + random.below(10)));
+  });
+  assert.deepEqual(rulesOf(events), ["PodTopologySpread"]);
+});
 
 Deno.test("the bindings of one zone can be late throughout a run", () => {
   const events = spreadPods(600, 1, new SeededRandom(1)).map((it, at) =>
