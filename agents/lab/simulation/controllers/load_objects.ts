@@ -1,6 +1,7 @@
 /** Finds the Kubernetes objects of a run with controllers, and the nodes that it begins with. */
 import type { KubeObject } from "../../../api/meta.ts";
 import { nodes, resources } from "../../../api/resources.ts";
+import type { Pod } from "../../../api/types.ts";
 import type { ListingClient } from "../../explain/cluster.ts";
 import { StartupError } from "../../../machine/startup_error.ts";
 import { checkSkipped } from "../../workloads/describe_skipped.ts";
@@ -21,6 +22,7 @@ import { DURATION } from "../../../hollow/annotations.ts";
 import { ESTIMATE } from "../../../kube_scheduler/policy/job_attributes.ts";
 import { needsCluster } from "../../workloads/traces/manifest_kinds.ts";
 import { objectsOf, toWorkload } from "../../workloads/traces/manifests.ts";
+import { PriorityClasses } from "../../workloads/traces/priority_classes.ts";
 import type { SimulatedPod, SkippedRow, Workload } from "../../workload.ts";
 import { isTaken, type TimedObject, toTimeline } from "./timeline.ts";
 
@@ -49,6 +51,8 @@ async function load(source: WorkloadSource): Promise<LoadedObjects> {
       const found = await named("--manifests", () => objectsOf(files, (row) => unread.push(row)));
       const { workload, objects, skipped: useless } = fromObjects(found);
       const skipped = [...unread, ...useless];
+      checkSkipped(skipped);
+      checkPriorityClasses(objects.map(({ object }) => object));
       const trace = await withNodes({ ...workload, skipped }, source.nodes ?? null);
       return { workload: trace, objects, skipped: trace.skipped };
     }
@@ -80,6 +84,16 @@ export function fromObjects(found: readonly ManifestObject[]): LoadedObjects {
   return { workload: representativeWorkload(found, objects), objects, skipped };
 }
 
+/** Errors: throws StartupError if pods name a class that is missing, so that none would be created. */
+function checkPriorityClasses(objects: readonly KubeObject[]): void {
+  const classes = new PriorityClasses(objects);
+  for (const object of objects) {
+    const pod = podOf(object);
+    if (pod !== null && podCountOf(object) > 0) classes.admit(pod as Pod);
+  }
+  if (classes.problems.size > 0) throw new StartupError([...classes.problems].join("\n"));
+}
+
 /** @returns why a cluster would ignore an annotation of an object; null = it would not */
 function annotationProblemOf(object: KubeObject): string | null {
   const { kind, metadata } = object;
@@ -102,6 +116,11 @@ function podOf(object: KubeObject): KubeObject | null {
   return needsCluster(object) && owner.spec?.template ? templatePodOf(owner) : null;
 }
 
+function podCountOf({ spec }: KubeObject): number {
+  const { replicas, completions, parallelism } = spec?.jobTemplate?.spec ?? spec ?? {};
+  return Math.max(0, replicas ?? completions ?? parallelism ?? 1);
+}
+
 /** The pods are not run: policies and meters read from them which requests are typical. */
 function representativeWorkload(
   found: readonly ManifestObject[],
@@ -113,11 +132,8 @@ function representativeWorkload(
   const pods = timeline.flatMap(({ object }) => {
     const pod = podOf(object);
     if (pod === null) return [];
-    const { replicas, completions, parallelism } = object.spec?.jobTemplate?.spec ?? object.spec ??
-      {};
-    const count = Math.max(0, replicas ?? completions ?? parallelism ?? 1);
     const own = toWorkload([{ object: pod, file: "", line: 0 }], true).pods;
-    return own.flatMap((it) => Array<SimulatedPod>(count).fill(it));
+    return own.flatMap((it) => Array<SimulatedPod>(podCountOf(object)).fill(it));
   });
   return { ...workload, pods };
 }

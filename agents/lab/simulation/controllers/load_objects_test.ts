@@ -63,3 +63,23 @@ Deno.test("the error for a source without objects or nodes contains the missing 
   await assert.rejects(nodeless, /the workload has no nodes; save a cluster with `kubectl get/);
   await Deno.remove(path);
 });
+
+Deno.test("manifests must have the PriorityClass of each pod that they create", async () => {
+  const path = await Deno.makeTempFile();
+  const load = async (replicas: number, ...others: object[]) => {
+    const template = { spec: { priorityClassName: "high", containers: [] } };
+    const spec = { replicas, template };
+    const items = [
+      { apiVersion: "v1", kind: "Node", metadata: { name: "n" } },
+      { apiVersion: "apps/v1", kind: "Deployment", metadata: { name: "a" }, spec },
+      ...others,
+    ];
+    await Deno.writeTextFile(path, JSON.stringify({ apiVersion: "v1", kind: "List", items }));
+    return await loadObjects({ kind: "manifests", files: [path] });
+  };
+  await assert.rejects(load(1), /PriorityClass high is missing; add it/);
+  await load(0);
+  const metadata = { name: "high" };
+  await load(1, { apiVersion: "scheduling.k8s.io/v1", kind: "PriorityClass", metadata, value: 1 });
+  await Deno.remove(path);
+});

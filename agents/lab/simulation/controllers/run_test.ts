@@ -53,17 +53,21 @@ const image = (name: string) => ({
 /** Ninety percent of each container's requests. */
 const USAGE = { "balsa.dev/usage-cpu": "900m" };
 
-async function run(objects: readonly Draft[], hours: number | null, seed = 1): Promise<RunResult> {
+function attempt(objects: readonly Draft[], hours: number | null, seed = 1): Promise<RunResult> {
   const found = objects.map((object, line) => ({ object: object as never, file: "test", line }));
   const loaded = fromObjects(found);
   assert.deepEqual(loaded.skipped, []);
-  const result = await runCluster({
+  return runCluster({
     ...loaded,
     limitMillis: hours && hours * HOUR_MILLIS,
     policy: POLICIES[0],
     seed,
     typicalPods: [],
   });
+}
+
+async function run(objects: readonly Draft[], hours: number | null, seed = 1): Promise<RunResult> {
+  const result = await attempt(objects, hours, seed);
   assert.equal(result.problem, "");
   return result;
 }
@@ -290,6 +294,15 @@ Deno.test("annotations that a cluster would ignore are rejected", () => {
 const bare = { apiVersion: "v1", kind: "Pod", ...template("2h") };
 const suspended = { ...job({ suspend: true }, "2h"), metadata: { name: "job", ...times("1h") } };
 
+const noPods = {
+  apiVersion: "v1",
+  kind: "ResourceQuota",
+  metadata: { name: "none" },
+  spec: { hard: { pods: "0", "count/jobs.batch": "0" } },
+};
+const latePod = { ...bare, metadata: { name: "late", ...times("1m", "2h") } };
+const lateJob = { ...job({ completions: 3 }, "2h"), metadata: { name: "late", ...times("1m") } };
+
 /** The objects, with the numbers of ended and unfinished jobs. */
 const LOSSES: Record<string, readonly [objects: Draft[], ended: number, unfinished: number]> = {
   "a failed node, without retries": [[...FAILING, job({ backoffLimit: 0 }, "2h")], 0, 1],
@@ -310,6 +323,8 @@ const LOSSES: Record<string, readonly [objects: Draft[], ended: number, unfinish
     3,
   ],
   "a suspension": [[node("n"), job({}, "2h"), suspended], 0, 1],
+  "a quota has rejected its Pod": [[node("n"), noPods, latePod], 0, 1],
+  "a quota has rejected its Job": [[node("n"), noPods, lateJob], 0, 3],
 };
 
 for (const [cause, [objects, ended, unfinished]] of Object.entries(LOSSES)) {
@@ -321,6 +336,18 @@ for (const [cause, [objects, ended, unfinished]] of Object.entries(LOSSES)) {
     );
   });
 }
+
+Deno.test("a run fails if the API server rejects a node or an object as invalid", async () => {
+  const problemOf = async (...objects: Draft[]) => (await attempt(objects, null)).problem;
+  const valid = job({}, "1m");
+  assert.match(await problemOf(node("n"), node("GPU_1"), valid), /^correct Node GPU_1, /);
+  assert.match(await problemOf(node("n"), node("GPU_1", times("1h")), valid), /Node GPU_1/);
+  const invalid = job({}, "1m", { restartPolicy: "Always" });
+  assert.match(await problemOf(node("n"), invalid), /^correct Job default\/job, .*restartPolicy/);
+  // A user of `--cluster` can't correct the copy of an object.
+  const copied = await run([node("n"), { ...invalid, metadata: { name: "job", uid: "1" } }], null);
+  assert.match(copied.warnings![0], /^Job default\/job: .*restartPolicy/);
+});
 
 Deno.test("a run ends if a Job starves, but not while its retries can succeed", async () => {
   const urgent = {

@@ -20,6 +20,8 @@ export interface TimedObject {
   /** Time since the start. */
   readonly atMillis: number;
   readonly object: KubeObject;
+  /** True if it was read from a cluster, which can have accepted what a new cluster rejects. */
+  readonly isCopy?: boolean;
 }
 
 /** Kinds that affect the number of pods, or where they can run. */
@@ -142,7 +144,8 @@ function toApply(object: KubeObject): TimedObject | { readonly reason: string } 
   if (draft.kind === "Pod" && draft.spec !== undefined && times.durationMillis !== null) {
     if ((draft.spec.restartPolicy ?? "Always") === "Always") draft.spec.restartPolicy = "Never";
   }
-  return { atMillis: own.arrivalMillis ?? times.arrivalMillis ?? 0, object: draft };
+  const atMillis = own.arrivalMillis ?? times.arrivalMillis ?? 0;
+  return { atMillis, object: draft, ...object.metadata?.uid && { isCopy: true } };
 }
 
 /** The pod template of an object. */

@@ -13,8 +13,12 @@ const COUNTED = /^(FailedScheduling|Preempted|NodeNotReady|TaintManagerEviction|
 /** Event of an autoscaler before its first pods have metrics. */
 const TOO_EARLY = withoutMetrics("resource");
 const MAX_WARNINGS = 20;
+/** The codes for an object that no state of the cluster would admit. */
+const INVALID_CODES = [400, 422];
 
 export class Warnings {
+  /** The first invalid input, without which the run has another workload; "" = there is none. */
+  problem = "";
   /** Keyed by object and reason. */
   readonly #lines = new Map<string, string>();
 
@@ -32,13 +36,19 @@ export class Warnings {
   /**
    * Runs a request and records a rejection.
    * @param about as in `add`
+   * @param mustBeValid true if an invalid object is a `problem`, and not only a warning
+   * @returns false if the request was rejected
    */
-  async during(about: string, act: () => Promise<unknown>): Promise<void> {
+  async during(about: string, act: () => Promise<unknown>, mustBeValid: boolean): Promise<boolean> {
     try {
       await act();
+      return true;
     } catch (error) {
       if (!(error instanceof ApiError)) throw error;
-      this.add(about, "Refused", error.message);
+      if (mustBeValid && INVALID_CODES.includes(error.code)) {
+        this.problem ||= `correct ${about}, which the API server rejects: ${error.message}`;
+      } else this.add(about, "Refused", error.message);
+      return false;
     }
   }
 
