@@ -22,6 +22,8 @@ const OF_VERSION = [
   "gpus",
   "pods",
   "skippedRows",
+  // Releases before 1.6.0 don't record it. Another load still shows in the runs.
+  "load",
 ];
 
 /**

@@ -102,7 +102,9 @@ async function checkOtherVersion(pack: string): Promise<void> {
   // The report names the version, so it no longer follows from these runs.
   const other = runs.replace(JSON.parse(runs.split("\n")[0]).program.sha256, sha256("other"))
     .replace('"name":"built-in profile"', '"name":"earlier_baseline.ts"')
-    .replace(/"skippedRows":\d+/, '"skippedRows":7');
+    .replace(/"skippedRows":\d+/, '"skippedRows":7')
+    // Only later versions record the load.
+    .replace('"settings":{"', '"settings":{"load":0.9,"');
   await writeFiles(pack, {
     "results/runs.jsonl": other,
     "SHA256SUMS": digests.replace(sha256(runs), sha256(other)),
