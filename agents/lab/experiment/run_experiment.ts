@@ -109,7 +109,7 @@ function warningsOf(
     const own = runs.filter(({ workload }) => workload === name).map(({ result }) => result);
     const empty = own.length === 0 || cluster || "load" in settings
       ? ""
-      : emptyClusterWarning(trace, scale, own, "load: 0.9");
+      : emptyClusterWarning(trace, scale, own, "load:");
     const lines = [...own.flatMap(({ warnings = [] }) => warnings), ...empty ? [empty] : []];
     return lines.map((line) => `workload ${name}: ${line}`);
   }));

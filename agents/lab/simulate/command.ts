@@ -192,7 +192,7 @@ async function resultsOf(
   const replay = runs.find((run) => run.replay)?.replay;
   if (replay) console.error(formatReplay(replay, trace.pods.length).join("\n"));
   const canSetLoad = !options.load && experiment.cluster === undefined;
-  const empty = canSetLoad ? emptyClusterWarning(trace, options.scale, runs, "--load 0.9") : "";
+  const empty = canSetLoad ? emptyClusterWarning(trace, options.scale, runs, "--load") : "";
   if (empty !== "") console.error(`warning: ${empty}`);
   if (options.podsCsv) await writePods(options.podsCsv, runs, experiment);
   const moves = options.moved === null ? null : await findMoves(experiment, runs, options.moved);

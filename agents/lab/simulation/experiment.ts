@@ -69,7 +69,8 @@ export async function runTask(
       policy.queue && !policy.ignoresEstimates && !experiment.estimates &&
       experiment.demandPercent === null
     ) {
-      note = exactEstimatesNote(experiment.trace);
+      const remedy = experiment.cluster && "the annotation balsa.dev/estimate sets another";
+      note = exactEstimatesNote(experiment.trace, remedy);
     }
     try {
       return await runPolicy(experiment, { ...observers, policy, seed, drive });

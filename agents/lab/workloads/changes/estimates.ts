@@ -42,10 +42,15 @@ export function withEstimates(
   return { ...workload, pods };
 }
 
-/** @returns a note if a queue policy is given true durations as estimates; "" = it is not */
-export function exactEstimatesNote({ pods }: Workload): string {
+/**
+ * @param remedy how to give pods other estimates
+ * @returns a note if a queue policy is given true durations as estimates; "" = it is not
+ */
+export function exactEstimatesNote(
+  { pods }: Workload,
+  remedy = "--estimates 1..4 adds errors",
+): string {
   const isExact = pods.some((it) => it.estimateMillis === undefined && it.durationMillis !== null);
   if (!isExact) return "";
-  return "note: pods without an estimate have their true duration as estimate; " +
-    "--estimates 1..4 adds errors";
+  return `note: pods without an estimate have their true duration as estimate; ${remedy}`;
 }

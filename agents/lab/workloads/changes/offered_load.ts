@@ -6,7 +6,13 @@
  */
 import type { NodeRow, PodSpecRow } from "../../../../scheduler/mod.ts";
 import { StartupError } from "../../../machine/startup_error.ts";
-import { gpuMilliIn, gpuMilliOf, requestedPods, type Workload } from "../../workload.ts";
+import {
+  gpuMilliIn,
+  gpuMilliOf,
+  requestedPods,
+  type SimulatedPod,
+  type Workload,
+} from "../../workload.ts";
 
 /** The part of a run's result that shows a queue. */
 interface RunWaits {
@@ -119,6 +125,8 @@ const BURST_SHARE = 0.5;
 
 const ROUNDING = 1e-9;
 
+const MORE_LOAD = "fewer nodes, a scale above 1, or more jobs from balsa trace synthesise";
+
 const format = (value: number) => String(Number(value.toPrecision(2)));
 
 /**
@@ -128,8 +136,7 @@ const format = (value: number) => String(Number(value.toPrecision(2)));
  * Errors: throws StartupError.
  */
 export function withLoad(workload: Workload, load: number, copies = 1): Workload {
-  const loads = loadsOf(workload, copies);
-  const [before] = loads;
+  const [before] = loadsOf(workload, copies);
   if (before === undefined) {
     throw new StartupError(
       "a load needs pods that arrive at different times and end; for other pods, set a demand",
@@ -138,22 +145,15 @@ export function withLoad(workload: Workload, load: number, copies = 1): Workload
   const { pods, nodeChanges } = workload;
   const firstMillis = pods[0].arrivalMillis;
   const spanMillis = pods.at(-1)!.arrivalMillis - firstMillis;
-  const longest = pods.reduce((a, b) => (b.durationMillis ?? 0) > (a.durationMillis ?? 0) ? b : a);
-  const longestMillis = longest.durationMillis ?? 0;
   const factor = factorFor(workload, load, copies);
-  const leastFactor = Math.min(1, longestMillis / spanMillis);
-  if (factor < leastFactor * (1 - ROUNDING)) {
-    const most = Math.max(...loads.map(({ ending, endless }) => ending / leastFactor + endless));
+  const most = highestLoadOf(workload, copies);
+  if (load > most * (1 + ROUNDING)) {
+    const arrivalSeconds = Math.round(factor * spanMillis / 1000);
+    const { name, durationMillis } = longestOf(workload);
     throw new StartupError(
-      `at a load of ${load}, all pods would arrive within ${
-        Math.round(factor * spanMillis / 1000)
-      } s, ` +
-        `but ${longest.name} runs for ${
-          longestMillis / 1000
-        } s; these pods reach a load of about ` +
-        `${
-          format(most)
-        }. Use fewer nodes, a scale above 1, or more jobs from balsa trace synthesise`,
+      `at a load of ${load}, all pods would arrive within ${arrivalSeconds} s, but ${name} runs ` +
+        `for ${durationMillis! / 1000} s; these pods reach a load of about ${format(most)}. ` +
+        `Use ${MORE_LOAD}`,
     );
   }
   const timeOf = (millis: number) => firstMillis + Math.round((millis - firstMillis) * factor);
@@ -171,6 +171,19 @@ export function withLoad(workload: Workload, load: number, copies = 1): Workload
       ...burstNotes(pods),
     ],
   };
+}
+
+function longestOf({ pods }: Workload): SimulatedPod {
+  return pods.reduce((a, b) => (b.durationMillis ?? 0) > (a.durationMillis ?? 0) ? b : a);
+}
+
+/** The highest load that `withLoad` accepts. The workload must have a load. */
+function highestLoadOf(workload: Workload, copies: number): number {
+  const { pods } = workload;
+  const spanMillis = pods.at(-1)!.arrivalMillis - pods[0].arrivalMillis;
+  const leastFactor = Math.min(1, longestOf(workload).durationMillis! / spanMillis);
+  const loads = loadsOf(workload, copies);
+  return Math.max(...loads.map(({ ending, endless }) => ending / leastFactor + endless));
 }
 
 /** One factor for all arrivals keeps a burst, during which the load is far above its mean. */
@@ -212,22 +225,25 @@ export function slotsFor(spec: PodSpecRow, node: NodeRow): number {
 
 /** Above this, a cluster without a queue is not called empty. */
 const LOW_LOAD = 0.5;
+const FULL_LOAD = 0.9;
 
 /**
- * @param remedy how to set a load
+ * @param setting the flag or field of a load, such as `--load`
  * @returns a warning if the runs can't distinguish queueing policies; "" = they can
  */
 export function emptyClusterWarning(
   workload: Workload,
   copies: number,
   runs: readonly RunWaits[],
-  remedy: string,
+  setting: string,
 ): string {
   const hasQueue = runs.some((it) =>
     it.jobs === undefined || it.unschedulable > 0 || it.waitingSeconds.p99 > 0
   );
   const [highest] = hasQueue ? [] : loadsOf(workload, copies);
   if (highest === undefined || total(highest) >= LOW_LOAD) return "";
+  const canFill = highestLoadOf(workload, copies) >= FULL_LOAD;
+  const remedy = canFill ? `${setting} ${FULL_LOAD} fills it` : `to fill it, use ${MORE_LOAD}`;
   return `the cluster is almost empty: the load is ${format(total(highest))} ` +
-    `(${highest.resource}), and 99 % of the pods never waited; ${remedy} fills it`;
+    `(${highest.resource}), and 99 % of the pods never waited; ${remedy}`;
 }

@@ -109,9 +109,12 @@ Deno.test("a load is rejected without times, or below that of endless pods", () 
 });
 
 Deno.test("a cluster with a low load and no queue gets a warning", () => {
-  const warningOf = (it: Workload) => emptyClusterWarning(it, 1, [firstFit(it)], "--load 0.9");
+  const warningOf = (it: Workload) => emptyClusterWarning(it, 1, [firstFit(it)], "--load");
   assert.match(warningOf(LIGHT), /almost empty: the load is 0.1 \(GPUs\).*--load 0.9/);
   assert.equal(warningOf(withLoad(LIGHT, 0.6)), "");
+  const withLongPod = workloadOf([8], [[1, 0, 1000], [1, 1000, 10]]);
+  assert.throws(() => withLoad(withLongPod, 0.9), /reach a load of about 0.13/);
+  assert.match(warningOf(withLongPod), /never waited; to fill it, use fewer nodes/);
   assert.equal(warningOf(workloadOf([4], [[4, 0, 10], [4, 1, 10], [1, 1e4, 1]])), "", "a queue");
 });
 
