@@ -90,8 +90,12 @@ async function reproduce(directory: string, mixes: readonly string[]): Promise<D
         ["GpuFragmented", fragmented, "fragmentedPercent"],
       ] as const;
       for (const [metric, expected, member] of figures) {
+        const seeds = expected.get(`${trace} ${published}`);
+        if (seeds === undefined) {
+          throw new SyntaxError(`--data ${directory} has no results of ${published} for ${mix}`);
+        }
         DEMANDS.forEach((demand, at) => {
-          const theirs = expected.get(`${trace} ${published}`)!.map((values) => values[at]);
+          const theirs = seeds.map((values) => values[at]);
           const ours = runs.map(({ samples }) => samples[demand][member]);
           items.push(compared(ours, theirs, { ...labels, Metric: metric, Demand: String(demand) }));
         });
