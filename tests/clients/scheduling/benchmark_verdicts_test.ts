@@ -127,7 +127,7 @@ systemTest(
   () =>
     withDirectory(async (directory) => {
       const rows = ["a,2000,0,100,,,red", "b,2000,1000,1110,,,red", "c,1000,2000,2120,,,blue"];
-      const flags = [...trace(directory, 1, rows), "--load", "4", "--estimates", "1..4"];
+      const flags = [...trace(directory, 1, rows), "--load", "1", "--estimates", "1..4"];
       flags.push("--quotas", write(directory, "quotas.csv", "tenant,cpus\nred,2\n"));
       const metrics = await assertAsSimulated(directory, flags, "fifo");
       assert(metrics.waiting_mean_seconds > 10, "b waits for the quota");
