@@ -1,9 +1,11 @@
 /**
  * PURE. The history of pods that controllers created: creation, binding and end. As in a run without
  * controllers, a pod that is lost and its replacement count as one pod that starts over. Without a
- * replacement, it is an unfinished job.
+ * replacement, it is an unfinished job. A pod of a Job arrives when the Job needs it, even if a
+ * suspension, a quota or a backoff delays its creation.
  */
 import { isConditionTrue, isPreempted } from "../../../api/conditions.ts";
+import type { OwnerReference } from "../../../api/meta.ts";
 import type { Job, Pod } from "../../../api/types.ts";
 import { encodeSpec, isFinished } from "../../../kube_scheduler/encode.ts";
 import { gpuDemandIn } from "../../../../scheduler/mod.ts";
@@ -40,6 +42,16 @@ interface Past {
   isOver: boolean;
 }
 
+/** The pods of one Job. */
+interface Demand {
+  /** The pods that it runs at the same time; at least 1, because 0 only holds it back. */
+  parallelism: number;
+  /** Its pods that have arrived and not ended. */
+  open: number;
+  /** Since when it has needed each pod that it has yet to create, the earliest first. */
+  readonly dueMillis: number[];
+}
+
 /** Thousandths times milliseconds. */
 const PER_HOUR = 1000 * 3_600_000;
 
@@ -56,6 +68,10 @@ export class PodHistory {
   readonly #failedMillis = new Map<string, number>();
   /** By PodGroup. Pods that are created after a member has finished form the next job. */
   readonly #waves: Map<string, number>;
+  /** By the uid of a Job. */
+  readonly #demands = new Map<string, Demand>();
+  /** Jobs that were deleted before they were complete. */
+  readonly #deletedJobs: Job[] = [];
   readonly #lost = { lostGpuHours: 0, lostCpuHours: 0 };
 
   /** @param gangs "namespace/name" of the PodGroups whose pods start together */
@@ -94,7 +110,7 @@ export class PodHistory {
     );
     const byOwner = Map.groupBy(this.#times, ({ owner }) => owner);
     let uncreated = 0;
-    for (const job of jobs) {
+    for (const job of [...jobs, ...this.#deletedJobs]) {
       const created = byOwner.get(job.metadata.uid!)?.length ?? 0;
       uncreated += this.#uncreatedJobsOf(job, created);
     }
@@ -129,6 +145,19 @@ export class PodHistory {
   observeNode(name: string, hasFailed: boolean, nowMillis: number): void {
     if (hasFailed) this.#failedMillis.set(name, nowMillis);
     else this.#failedMillis.delete(name);
+  }
+
+  observeJob({ metadata, spec }: Job, nowMillis: number): void {
+    const demand = this.#demandOf(metadata.uid!);
+    const { parallelism = 1, completions = Infinity } = spec ?? {};
+    demand.parallelism = Math.max(1, Math.min(parallelism, completions));
+    updateDemand(demand, nowMillis);
+  }
+
+  /** A Job was removed. */
+  forgetJob(job: Job): void {
+    this.#demands.delete(job.metadata.uid!);
+    if (!isComplete(job)) this.#deletedJobs.push(job);
   }
 
   /** @returns whether anything changed */
@@ -168,14 +197,23 @@ export class PodHistory {
     return past;
   }
 
+  /** A Job's first pod can be observed before the Job. */
+  #demandOf(uid: string): Demand {
+    if (!this.#demands.has(uid)) this.#demands.set(uid, { parallelism: 1, open: 0, dueMillis: [] });
+    return this.#demands.get(uid)!;
+  }
+
   #arrive(pod: Pod, nowMillis: number): Times {
+    const demand = controllerOf(pod)?.kind === "Job" ? this.#demandOf(ownerOf(pod)) : null;
+    if (demand !== null) demand.open++;
+    const arrivalMillis = demand?.dueMillis.shift() ?? nowMillis;
     const times = {
       name: `${pod.metadata.namespace}/${pod.metadata.name}`,
       owner: ownerOf(pod),
       gang: this.#gangOf(pod),
       tenant: pod.metadata.namespace,
-      arrivalMillis: nowMillis,
-      pendingMillis: nowMillis,
+      arrivalMillis,
+      pendingMillis: arrivalMillis,
       startMillis: NaN,
       endMillis: NaN,
       waitedMillis: NaN,
@@ -200,9 +238,18 @@ export class PodHistory {
     const { times } = past;
     times.endMillis = nowMillis;
     times.durationMillis = nowMillis - (past.boundMillis ?? nowMillis);
+    this.#release(times, nowMillis);
     if (times.gang !== undefined && times.gang === this.#gangOf(pod)) {
       this.#waves.set(groupOf(pod), this.#waves.get(groupOf(pod))! + 1);
     }
+  }
+
+  /** Nothing continues a pod, so its Job needs the next one. */
+  #release({ owner }: Times, nowMillis: number): void {
+    const demand = this.#demands.get(owner);
+    if (demand === undefined) return;
+    demand.open--;
+    updateDemand(demand, nowMillis);
   }
 
   /** The pod is deleted or stopped before it has completed. */
@@ -211,7 +258,7 @@ export class PodHistory {
     past.isClosed = true;
     const { times, boundMillis } = past;
     // A rollout or a scale-down removes an endless pod on purpose, so nothing continues it.
-    if (times.durationMillis === null && !isDisrupted(pod)) return;
+    if (times.durationMillis === null && !isDisrupted(pod)) return this.#release(times, nowMillis);
     if (isPreempted(pod)) this.preemptions++;
     if (boundMillis !== null) {
       const stoppedMillis = this.#failedMillis.get(pod.spec.nodeName!) ?? nowMillis;
@@ -224,14 +271,15 @@ export class PodHistory {
 
   /** @param created the Job's pods so far, without replacements */
   #uncreatedJobsOf(job: Job, created: number): number {
-    const { completions, parallelism = 1, suspend, template } = job.spec ?? {};
-    if (suspend && created === 0 || isConditionTrue(job.status?.conditions, "Complete")) return 0;
+    if (isComplete(job)) return 0;
+    const { completions, template } = job.spec ?? {};
+    const parallelism = Math.max(1, job.spec?.parallelism ?? 1);
     const { namespace } = job.metadata;
     const pod = { ...template, metadata: { ...template?.metadata, namespace } } as Pod;
     if (durationOf(pod) === null) return 0;
     const pods = Math.max(0, (completions ?? parallelism) - created);
     const isGang = this.#waves.has(groupOf(pod));
-    return isGang ? Math.ceil(pods / Math.max(1, parallelism)) : pods;
+    return isGang ? Math.ceil(pods / parallelism) : pods;
   }
 
   #gangOf(pod: Pod): string | undefined {
@@ -247,13 +295,27 @@ export class PodHistory {
   }
 }
 
+function updateDemand({ parallelism, open, dueMillis }: Demand, nowMillis: number): void {
+  const needed = Math.max(0, parallelism - open);
+  dueMillis.splice(needed);
+  while (dueMillis.length < needed) dueMillis.push(nowMillis);
+}
+
+function isComplete({ status }: Job): boolean {
+  return isConditionTrue(status?.conditions, "Complete");
+}
+
 /** True if the cluster has stopped a pod: by a preemption, an eviction, or the loss of its node. */
 function isDisrupted({ status }: Pod): boolean {
   return isConditionTrue(status?.conditions, "DisruptionTarget");
 }
 
-function ownerOf({ metadata }: Pod): string {
-  return metadata.ownerReferences?.find(({ controller }) => controller)?.uid ?? metadata.uid!;
+function controllerOf({ metadata }: Pod): OwnerReference | undefined {
+  return metadata.ownerReferences?.find(({ controller }) => controller);
+}
+
+function ownerOf(pod: Pod): string {
+  return controllerOf(pod)?.uid ?? pod.metadata.uid!;
 }
 
 /** @returns null if the pod never ends */

@@ -323,6 +323,15 @@ const LOSSES: Record<string, readonly [objects: Draft[], ended: number, unfinish
     3,
   ],
   "a suspension": [[node("n"), job({}, "2h"), suspended], 0, 1],
+  "a suspension from the start": [[node("n"), job({ suspend: true, completions: 2 }, "2h")], 0, 2],
+  "its deadline and its deletion": [
+    [
+      node("n"),
+      job({ activeDeadlineSeconds: 60, ttlSecondsAfterFinished: 1, completions: 3 }, "2h"),
+    ],
+    0,
+    3,
+  ],
   "a quota has rejected its Pod": [[node("n"), noPods, latePod], 0, 1],
   "a quota has rejected its Job": [[node("n"), noPods, lateJob], 0, 3],
 };
@@ -336,6 +345,29 @@ for (const [cause, [objects, ended, unfinished]] of Object.entries(LOSSES)) {
     );
   });
 }
+
+Deno.test("a Job waits while it is suspended, but not for its own earlier pods", async () => {
+  const timesOf = async (spec: Draft, held: Draft) => {
+    const resumed = { ...job(spec, "100s"), metadata: { name: "job", ...times("500s") } };
+    const { jobs } = await run([node("n"), job({ ...spec, ...held }, "100s"), resumed], null);
+    const { waitingSeconds, completionSeconds, makespanSeconds } = jobs!;
+    return [waitingSeconds.mean, completionSeconds.mean, makespanSeconds].map(Math.round);
+  };
+  assert.deepEqual(await timesOf({ suspend: false }, { suspend: true }), [500, 600, 600]);
+  assert.deepEqual(await timesOf({ parallelism: 1 }, { parallelism: 0 }), [500, 600, 600]);
+  const inWaves = { suspend: false, parallelism: 2, completions: 4 };
+  assert.deepEqual(await timesOf(inWaves, { suspend: true }), [250, 350, 700]);
+  assert.deepEqual(await timesOf(inWaves, {}), [0, 100, 200]);
+});
+
+Deno.test("a Job waits while a quota denies its pod", async () => {
+  const quota = { ...noPods, spec: { hard: { "requests.cpu": "1" } } };
+  const second = { ...job({}, "100s"), metadata: { name: "second", ...times("1s") } };
+  const { jobs } = await run([node("n"), quota, job({}, "100s"), second], null);
+  const waitedSeconds = jobs!.waitingSeconds.percentiles[100];
+  assert(waitedSeconds >= 99, String(waitedSeconds));
+  assert.equal(jobs!.makespanSeconds, 1 + Math.floor(waitedSeconds) + 100);
+});
 
 Deno.test("a run fails if the API server rejects a node or an object as invalid", async () => {
   const problemOf = async (...objects: Draft[]) => (await attempt(objects, null)).problem;
