@@ -11,7 +11,7 @@ import { type Amounts, gpuDemandOf, MEBIBYTE, type TracedPod } from "./workload_
 const inSeconds = (...names: string[]) => names.flatMap((it) => [it, `${it}_s`, `${it}_seconds`]);
 
 const WHOLE_NODES = "a job with more GPUs or CPUs than a node has is a gang that fills whole " +
-  "nodes, from the smallest up; the column pods divides it otherwise";
+  "nodes, from the smallest common size up; the column pods divides it otherwise";
 
 const AMOUNTS = ["gpus", "cpus", "cpu_milli", "memory_mib"];
 

@@ -21,13 +21,13 @@ export class ProcessorPool {
     const { builder, ownNodes } = input;
     if (builder.isPartial) {
       throw new StartupError(
-        "--sample can't divide the one node of a log; use --period or --scale",
+        "--sample can't divide the one node of a log; use --period, or select jobs with --scale or --window of balsa simulate",
       );
     }
     builder.notes.add(
       ownNodes
         ? "a processor is a CPU; a job with more than a node has is a gang that fills whole " +
-          "nodes, from the smallest up"
+          "nodes, from the smallest common size up"
         : "the machine is one node with a CPU for each processor",
     );
     this.#input = input;

@@ -17,32 +17,53 @@ interface NodeShape {
  */
 export type Splitter = (amount: number, requests: Amounts) => number[];
 
+/** The smallest nodes don't decide the size of pods if they have less than this share of the whole. */
+const MINOR_SHARE = 0.25;
+
 /**
  * A job is one pod, unless the nodes that are too small for it can hold it together. Then it has one
  * pod for each of the smallest nodes that it fills, and one for the rest. Such pods also fit on
- * larger nodes, so an added node never takes another one away from a job.
+ * larger nodes. A few small nodes count only for a job that needs them: pods of their sizes would
+ * leave gaps on all other nodes.
  * @param sizeOf the CPUs or GPUs of a node
  */
 export function wholeNodeSplitter(
   nodes: readonly NodeRow[],
   sizeOf: (node: NodeRow) => number,
 ): Splitter {
-  const shapes = shapesOf(nodes, sizeOf);
+  const all = shapesOf(nodes, sizeOf);
+  const major = withoutMinor(all);
   return (amount, requests) => {
-    if (shapes.length === 0 || amount <= shapes[0].size) return [amount];
-    const small = shapes.filter(({ size }) => size < amount);
-    const sizes = fill(small.filter((shape) => holdsItsShare(shape, amount, requests)), amount);
+    if (all.length === 0 || amount <= all[0].size) return [amount];
+    const sizes = divide(major, amount, requests) ?? divide(all, amount, requests);
     if (sizes !== null) return sizes;
-    if (small.length < shapes.length) return [amount];
+    if (amount <= all.at(-1)!.size) return [amount];
     // The job is divided anyway, so that an error names the resource which its pods lack.
-    return fill(small, amount) ?? [amount];
+    return fill(all, amount) ?? [amount];
   };
+}
+
+/** @returns the size of each pod; null = these nodes can't hold the job */
+function divide(shapes: readonly NodeShape[], amount: number, requests: Amounts): number[] | null {
+  const usable = shapes.filter((shape) => holdsItsShare(shape, amount, requests));
+  const small = usable.filter(({ size }) => size < amount);
+  return fill(small, amount) ?? (small.length < usable.length ? [amount] : null);
+}
+
+/** @returns the shapes without the smallest sizes that together have less than `MINOR_SHARE` */
+function withoutMinor(shapes: readonly NodeShape[]): NodeShape[] {
+  const least = MINOR_SHARE * capacityOf(shapes);
+  const first = shapes.find((_, at) => capacityOf(shapes.slice(0, at + 1)) >= least);
+  return shapes.filter(({ size }) => size >= first!.size);
+}
+
+function capacityOf(shapes: readonly NodeShape[]): number {
+  return shapes.reduce((sum, { size, count }) => sum + size * count, 0);
 }
 
 /** @returns the part of an amount on each of the first nodes; null = they have too little */
 function fill(shapes: readonly NodeShape[], amount: number): number[] | null {
-  const total = shapes.reduce((sum, { size, count }) => sum + size * count, 0);
-  if (total < amount) return null;
+  if (capacityOf(shapes) < amount) return null;
   const sizes: number[] = [];
   let rest = amount;
   for (const shape of shapes) {
@@ -70,9 +91,9 @@ function shapesOf(nodes: readonly NodeRow[], sizeOf: (node: NodeRow) => number):
   return shapes.sort((a, b) => a.size - b.size);
 }
 
-/** True if a node has the CPU and memory for a pod that fills it. */
+/** True if a node has the CPU and memory for as much of the job as fits its size. */
 function holdsItsShare(shape: NodeShape, amount: number, requests: Amounts): boolean {
-  const share = shape.size / amount;
+  const share = Math.min(1, shape.size / amount);
   return Math.round(share * requests.cpuMilli) <= shape.allocatable.cpuMilli &&
     Math.round(share * requests.memoryBytes) <= shape.allocatable.memoryBytes;
 }

@@ -1,7 +1,12 @@
 /** Tests of the pods into which each format divides a wide job, on nodes of several sizes. */
 import assert from "node:assert/strict";
 import fc from "fast-check";
-import { fileOf, runSource, simulateFiles } from "../../../../tests/support/simulated_files.ts";
+import {
+  fileOf,
+  minorNodesOf,
+  runSource,
+  simulateFiles,
+} from "../../../../tests/support/simulated_files.ts";
 import { WHOLE_TRACE } from "../../../../tests/support/trace_files.ts";
 import type { NodeRow } from "../../../../scheduler/mod.ts";
 import type { Workload } from "../../workload.ts";
@@ -47,16 +52,18 @@ function usable({ nodes, pods }: Workload, which: "some" | "every"): string[] {
 const SIZES = fc.array(fc.constantFrom(1, 2, 3, 4, 6, 8, 12, 32), { minLength: 1, maxLength: 8 });
 
 for (const [format, sourceOf] of Object.entries(FORMATS)) {
-  Deno.test(`${format}: added nodes never shrink the set of nodes that a job can use`, () =>
+  Deno.test(`${format}: added nodes keep a job only from small nodes with a minor share`, () =>
     fc.assert(
       fc.asyncProperty(SIZES, SIZES, fc.nat(), async (first, added, seed) => {
         const size = 1 + seed % first.reduce((sum, own) => sum + own, 0);
         const { workload: before } = await loadWorkload(sourceOf(nodesFile(first), size));
         const source = sourceOf(nodesFile([...first, ...added]), size);
         const { workload: after } = await loadWorkload(source);
+        const minor = minorNodesOf(after);
         for (const which of ["some", "every"] as const) {
           const kept = usable(after, which);
-          assert.deepEqual(usable(before, which).filter((name) => !kept.includes(name)), []);
+          const lost = usable(before, which).filter((name) => !kept.includes(name));
+          assert.deepEqual(lost.filter((name) => !minor.includes(name)), []);
         }
         const policies = ["fifo", "default", "worst-fit"];
         for (const { policy, jobs } of await runSource(source, { policies })) {
@@ -74,6 +81,15 @@ Deno.test("two larger nodes don't keep wide jobs from the others", async () => {
   assert.equal(makespan_seconds, 3600);
 });
 
+Deno.test("a few smaller nodes don't slow down the jobs that fill the others", async () => {
+  const jobs = ["arrival,duration,gpus,cpus", ...Array(20).fill("0,1000,8,64")];
+  for (const [gpus, count] of [[5, 2], [3, 3], [7, 2], [5, 10], [6, 8]]) {
+    const nodes = [HEAD, "big,64000,1024,8,A100,20", `small,64000,1024,${gpus},A100,${count}`];
+    const all = await simulateFiles(nodes, jobs, { policies: ["default", "worst-fit"] });
+    assert.deepEqual(all.map((it) => it.makespan_seconds), [1000, 1000], nodes[2]);
+  }
+});
+
 async function cpusOfPods(nodes: readonly string[], job: string): Promise<number[]> {
   const { workload } = await loadWorkload({
     kind: "tables",
@@ -86,7 +102,8 @@ async function cpusOfPods(nodes: readonly string[], job: string): Promise<number
 Deno.test("one small node does not divide all jobs into small pods", async () => {
   const nodes = ["login,2000,1024,0,,1", "n,32000,1024,0,,64"];
   assert.deepEqual(await cpusOfPods(nodes, "32,0"), [32]);
-  assert.deepEqual(await cpusOfPods(nodes, "96,0"), [32, 32, 30, 2]);
+  assert.deepEqual(await cpusOfPods(nodes, "96,0"), [32, 32, 32]);
+  assert.deepEqual((await cpusOfPods(nodes, "2050,0")).slice(-2), [32, 2], "the job needs it");
 });
 
 Deno.test("a job is not divided for nodes that lack the memory for their part", async () => {
