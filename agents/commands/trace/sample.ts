@@ -11,9 +11,10 @@ export const command = defineCommand({
     "Workload": WORKLOAD_FLAGS,
     "Results": { "out": [required(path), "", "write the sample to this new file"] },
   },
-  check: checkWorkloadFlags,
+  // Unlike other commands, this one also takes a part of tables.
+  check: (flags) => checkWorkloadFlags(flags.pods === null ? flags : { ...flags, sample: 100 }),
   async run(flags) {
     const { sampleCommand } = await import("../../lab/simulate/trace/command.ts");
-    return await sampleCommand(sourceOf(flags)!, flags.out);
+    return await sampleCommand(sourceOf(flags)!, flags.sample / 100, flags.out);
   },
 });

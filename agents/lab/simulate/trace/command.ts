@@ -1,7 +1,8 @@
 /** `balsa trace`: describes traces, and generates new ones. */
 import { fileProblem } from "../../../../store/base/files/text_file.ts";
 import { StartupError } from "../../../machine/startup_error.ts";
-import { mustFit } from "../../workloads/changes/check_fit.ts";
+import { isRecording } from "../../sources/files.ts";
+import { describeMisfits, mustFit } from "../../workloads/changes/check_fit.ts";
 import { printOmissions } from "../../workloads/describe_skipped.ts";
 import { loadWorkload, type WorkloadSource } from "../../workloads/load_workload.ts";
 import { EventEncoder } from "../../sources/recording_format.ts";
@@ -9,6 +10,7 @@ import { toEvents } from "../../workloads/recording/from_workload.ts";
 import type { Workload } from "../../workload.ts";
 import { describeTrace } from "./describe.ts";
 import { formatDescription } from "./format_description.ts";
+import { sample } from "./sample.ts";
 import { synthesise, type SyntheticSize } from "./synthesise.ts";
 import { joinBytes } from "../../../../store/base/join_bytes.ts";
 
@@ -26,9 +28,24 @@ export async function describeCommand(
   return 0;
 }
 
-/** @param path of a new file */
-export async function sampleCommand(source: WorkloadSource, path: string): Promise<0> {
-  return await write(await load(source), path);
+/**
+ * @param part the share of nodes and jobs to keep, 0..1
+ * @param path of a new file
+ */
+export async function sampleCommand(
+  source: WorkloadSource,
+  part: number,
+  path: string,
+): Promise<0> {
+  // A published trace is sampled while it is read, because the whole of it might not fit into memory.
+  const isPublished = source.kind === "trace" && !await isRecording(source.paths[0]);
+  if (isPublished || part === 1) return await write(await load(source), path);
+  const whole = source.kind === "trace"
+    ? { ...source, options: { ...source.options, part: 1 } }
+    : source;
+  const workload = { ...sample(await load(whole), part), isAsPublished: true };
+  checkChosenNodes(workload, "a larger --sample");
+  return await write(workload, path);
 }
 
 /** @param path of a new file */
@@ -37,7 +54,21 @@ export async function synthesiseCommand(
   size: SyntheticSize,
   path: string,
 ): Promise<0> {
-  return await write(synthesise(await load(source), size), path);
+  const workload = synthesise(await load(source), size);
+  if (size.nodes !== null) checkChosenNodes(workload, "a larger --node-count");
+  return await write(workload, path);
+}
+
+/**
+ * Prints a warning if simulations would count jobs as unfinished because they fit on none of the nodes.
+ * Errors: throws StartupError if simulations would reject the workload for that.
+ */
+function checkChosenNodes(workload: Workload, remedy: string): void {
+  const problem = describeMisfits(workload);
+  if (problem === "") return;
+  const message = `on the chosen nodes, ${problem}. Set ${remedy}`;
+  if (!workload.isAsPublished && !workload.isRecorded) throw new StartupError(message);
+  console.error(`warning: ${message}`);
 }
 
 async function load(source: WorkloadSource): Promise<Workload> {

@@ -1,11 +1,16 @@
 /** Tests of the commands for traces: summary, file format, and synthetic traces. */
 import assert from "node:assert/strict";
+import { existsSync } from "node:fs";
 import { EMPTY_NODE, EMPTY_SPEC } from "../../../../scheduler/mod.ts";
+import { fileOf } from "../../../../tests/support/simulated_files.ts";
+import { WHOLE_TRACE } from "../../../../tests/support/trace_files.ts";
 import { EventEncoder, readEvents } from "../../sources/recording_format.ts";
 import { checkDependencies, linkedGroups } from "../../workloads/dependencies.ts";
+import { loadWorkload } from "../../workloads/load_workload.ts";
 import { toEvents } from "../../workloads/recording/from_workload.ts";
 import { toWorkload } from "../../workloads/recording/to_workload.ts";
 import type { Workload } from "../../workload.ts";
+import { sampleCommand, synthesiseCommand } from "./command.ts";
 import { describeTrace } from "./describe.ts";
 import { formatDescription } from "./format_description.ts";
 import { synthesise } from "./synthesise.ts";
@@ -86,4 +91,31 @@ Deno.test("a synthetic trace has whole jobs, with their estimates, tenants and d
     assert.equal(third.arrivalMillis - first.arrivalMillis, 700);
   }
   assert(made.pods.every((it) => it.estimateMillis === 9000 && it.tenant === "t"));
+});
+
+/** 20 nodes, and 100 jobs that need two of them. */
+function tables() {
+  const nodes = fileOf("nodes.csv", ["sn,cpu_milli,memory_mib,count", "n,4000,1024,20"]);
+  const pods = fileOf("jobs.csv", ["arrival,duration,cpus", ...Array(100).fill("0,9,8")]);
+  return { kind: "tables", nodes, pods } as const;
+}
+
+Deno.test("tables and the files of earlier commands can be sampled, by whole jobs", async () => {
+  const source = tables();
+  const [half, quarter] = ["half", "quarter"].map((name) => `${source.pods}.${name}.cbor`);
+  await sampleCommand(source, 0.5, half);
+  const options = { ...WHOLE_TRACE, part: 0.5 };
+  await sampleCommand({ kind: "trace", paths: [half], options }, 0.5, quarter);
+  const { workload: { nodes, pods } } = await loadWorkload({ kind: "recording", file: quarter });
+  assert.deepEqual([nodes.length, pods.length, linkedGroups(pods).length], [5, 50, 25]);
+});
+
+Deno.test("no synthetic trace is written if its nodes are too few for a job", async () => {
+  const source = tables();
+  const path = `${source.pods}.small.cbor`;
+  await assert.rejects(
+    synthesiseCommand(source, { jobs: 5, nodes: 1, seed: 1 }, path),
+    /can never start.*larger --node-count/,
+  );
+  assert(!existsSync(path));
 });

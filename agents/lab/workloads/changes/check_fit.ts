@@ -20,7 +20,16 @@ export function mustFit(workload: Workload, source: WorkloadSource): boolean {
 /** Errors: throws StartupError if a job with a duration exceeds the empty cluster, or its quota. */
 export function checkFit(workload: Workload, source: WorkloadSource): void {
   if (!mustFit(workload, source)) return;
-  const hasRoom = workload.isAsPublished ? () => true : roomOn(everyNode(workload));
+  const problem = describeMisfits(workload, !workload.isAsPublished);
+  if (problem !== "") throw new StartupError(problem);
+}
+
+/**
+ * @param checksRoom false if only quotas count
+ * @returns a message about the jobs with a duration that can never start; "" = there are none
+ */
+export function describeMisfits(workload: Workload, checksRoom = true): string {
+  const hasRoom = checksRoom ? roomOn(everyNode(workload)) : () => true;
   const ending = requestedPods(workload.pods).filter(({ durationMillis }) =>
     durationMillis !== null
   );
@@ -29,9 +38,9 @@ export function checkFit(workload: Workload, source: WorkloadSource): void {
     const job = gangs.get(pod.gang) ?? [pod];
     return job[0] === pod && (problemOf(job, hasRoom) || excessOf(job, workload)) || [];
   });
-  if (problems.length === 0) return;
+  if (problems.length === 0) return "";
   const more = problems.length > 1 ? `; ${problems.length - 1} more jobs can't start either` : "";
-  throw new StartupError(`${problems[0]}${more}`);
+  return `${problems[0]}${more}`;
 }
 
 type HasRoom = (spec: PodSpecRow, pods: number) => boolean;
