@@ -89,6 +89,8 @@ Deno.test("NaN is no amount", async () => {
     await assert.rejects(loaded, new RegExp(`line 3: ${column} is "NaN"; set a number`));
   }
   await assert.rejects(load(POD, "a,1,1,NaN,0"), /line 2: num_gpu is "NaN"/);
+  await assert.rejects(load(POD, "a,NaN,1,0,0"), /line 2: cpu_milli is "NaN", not a number/);
+  await assert.rejects(load("arrival,duration,gpus", "NaN,1,1"), /arrival is "NaN", not a number/);
 });
 
 Deno.test("arrival and duration are the times of pods, unless the table has openb's", async () => {

@@ -106,11 +106,11 @@ export class Row {
   }
 
   name(column: string): string {
-    return this.text(column) || failEmpty(column);
+    return this.text(column) || failEmpty(column, "");
   }
 
   number(column: string): number {
-    return this.optionalNumber(column) ?? failEmpty(column);
+    return this.optionalNumber(column) ?? failEmpty(column, this.text(column));
   }
 
   /** null if the column or its value is missing. */
@@ -164,7 +164,7 @@ export class Row {
 
   /** An integer. */
   whole(column: string): number {
-    return this.optionalWhole(column) ?? failEmpty(column);
+    return this.optionalWhole(column) ?? failEmpty(column, this.text(column));
   }
 
   optionalWhole(column: string): number | null {
@@ -196,8 +196,10 @@ function plainNumber(text: string, hasDecimalCommas: boolean): string {
   return hasDecimalCommas ? joined.replace(",", ".") : joined;
 }
 
-function failEmpty(column: string): never {
-  throw new EmptyCell(`${column} is empty`);
+/** @param text of the cell: none, or a word for a missing value, such as `NaN` */
+function failEmpty(column: string, text: string): never {
+  const content = text === "" ? "empty" : `${JSON.stringify(text)}, not a number`;
+  throw new EmptyCell(`${column} is ${content}`);
 }
 
 function fail(message: string): never {
