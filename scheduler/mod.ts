@@ -34,7 +34,7 @@ export type { ClaimBinding } from "./devices/ledger.ts";
 export { typicalPodsOf } from "./gpus/fragmentation.ts";
 export { Fragmentation, type TypicalPod } from "./gpus/fragmentation.ts";
 export { GPU_MILLI, type GpuDemand, type GpuOffer, type GpuSlices } from "./gpus/gpu_row.ts";
-export { log } from "./portable_math.ts";
+export { exp, log } from "./portable_math.ts";
 export { powerOf, type Watts, wattsOf } from "./gpus/power.ts";
 export type { Action, GroupVerdict } from "./action.ts";
 export { eventLabel, nodeEvents, podEvents } from "./rows/cluster_event.ts";

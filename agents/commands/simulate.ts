@@ -11,6 +11,7 @@ import {
   TIME_FLAGS,
   WINDOW_FLAG,
 } from "../flags/experiment_flags.ts";
+import { shellWord } from "../machine/shell_word.ts";
 import { defineCommand, type ExitCode } from "./command.ts";
 import {
   checkWorkloadFlags,
@@ -61,7 +62,7 @@ function check(flags: FlagValues<typeof sections>): string[] {
 async function run(flags: FlagValues<typeof sections>): Promise<ExitCode> {
   const { simulate } = await import("../lab/simulate/command.ts");
   const { filesIn } = await import("../lab/report/write_results.ts");
-  const command = ["balsa", ...Deno.args].join(" ");
+  const command = ["balsa", ...Deno.args].map(shellWord).join(" ");
   return await simulate({
     ...flags,
     ...flags.out !== null && filesIn(flags.out, flags),

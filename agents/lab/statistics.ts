@@ -32,6 +32,8 @@ export interface Estimate {
   readonly mean: number;
   readonly low: number;
   readonly high: number;
+  /** Set if the interval is a ratio around the mean, and so not symmetric. */
+  readonly isRatio?: true;
 }
 
 /** Student's t, two-sided 95 %, by degrees of freedom from 1 up. */

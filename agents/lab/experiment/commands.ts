@@ -2,7 +2,9 @@
 import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { problemOf } from "../simulation/analysis/figures.ts";
+import { removeFigures } from "../report/figure_files.ts";
 import { writeFile } from "../report/write_results.ts";
+import { isLoadNote } from "../workloads/changes/offered_load.ts";
 import {
   describeRun,
   type ExperimentResults,
@@ -36,7 +38,7 @@ export async function runCommand(
   const loaded = await loadExperiment(experiment, out === "-");
   const { manifest } = loaded;
   // The report has the notes too, and the log of a Job needs none.
-  if (out !== "-") manifest.workloads.forEach(printNotes);
+  if (out !== "-") printAllNotes(manifest);
   const indexes = indexesOf(manifest, part ?? undefined);
   if (out === "-") {
     const { send } = standardLines(0);
@@ -53,6 +55,14 @@ export async function runCommand(
   const code = await writeReport({ manifest, runs }, out);
   await Deno.remove(file);
   return code;
+}
+
+/** Several loads would each get a note, which only the report needs. */
+function printAllNotes({ workloads }: Manifest): void {
+  const isSweep = workloads.filter(({ settings }) => "load" in settings).length > 1;
+  for (const { name, assumptions } of workloads) {
+    printNotes({ name, assumptions: assumptions.filter((it) => !isSweep || !isLoadNote(it)) });
+  }
 }
 
 /** A part with a failed policy is complete, and a Job must not retry it; `merge` fails instead. */
@@ -91,6 +101,7 @@ export async function mergeCommand(paths: readonly string[], out: string): Promi
 /** @returns the exit code: 1 if a policy failed */
 export async function writeReport(results: ExperimentResults, out: string): Promise<0 | 1> {
   const { files, summary, problems } = reportOf(results);
+  await removeFigures(join(out, "figures"));
   for (const [path, text] of files) await writeFile("--out", join(out, path), text);
   for (const problem of problems) console.error(problem);
   console.log(summary);

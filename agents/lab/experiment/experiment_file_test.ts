@@ -1,7 +1,13 @@
 /** Tests of the reading of experiment files. */
 import assert from "node:assert/strict";
 import { ownFile } from "../../../tests/support/own_tables.ts";
-import { checkExperiment, readExperiment, sourceOf } from "./experiment_file.ts";
+import {
+  checkExperiment,
+  directionOf,
+  loadEntry,
+  readExperiment,
+  sourceOf,
+} from "./experiment_file.ts";
 
 Deno.test("parameters can be named n or have the values on and off", async () => {
   const text = "parameters: {n: [1, 2], mode: [on, off], isStrict: true}\n" +
@@ -31,4 +37,17 @@ Deno.test("a list of loads gives a workload for each", () => {
     ["w-0.9", 0.9],
   ]);
   assert.throws(() => read([0.5, 90]), /workloads\[0\].load/);
+});
+
+Deno.test("the metric can be a count, or that of a class of jobs", async () => {
+  const nodes = ownFile("n.csv", "sn,cpu_milli,memory_mib\nn,8000,1024");
+  const pods = ownFile("j.csv", "arrival,duration,cpus\n0,1,8");
+  const read = (metric: string, by?: string) =>
+    checkExperiment("e", { metric, workloads: [{ name: "w", nodes, pods, by }] });
+  const metric = "slowdown_mean:5-8 CPUs";
+  assert.equal(read("unfinished_jobs").metric, "unfinished_jobs");
+  assert.throws(() => read(metric), /needs a workload with by/);
+  const loaded = await loadEntry(read(metric, "size").workloads[0]);
+  assert.equal(directionOf(metric, [loaded]), "lower");
+  assert.throws(() => directionOf("slowdown_mean:1 GPU", [loaded]), /not one of .*5-8 CPUs/);
 });

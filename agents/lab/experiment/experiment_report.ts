@@ -1,18 +1,32 @@
 /** PURE. All files of an experiment's results. They depend on nothing but its manifest and runs. */
 import { compareAll, type Comparison } from "../simulation/analysis/compare.ts";
-import { appliesTo, type Figure, figuresOf } from "../simulation/analysis/figures.ts";
-import { nameOf } from "../report/format_table.ts";
+import {
+  appliesTo,
+  builtInFigure,
+  type Figure,
+  figuresOf,
+  leastOf,
+} from "../simulation/analysis/figures.ts";
+import { legendNames, nameOf } from "../report/format_table.ts";
 import { warningsAsHtml } from "../report/format_html.ts";
-import { loadCurve, parameterCurves } from "../report/curves.ts";
+import { describeMargins, loadCurve, parameterCurves } from "../report/curves.ts";
+import { signedFigure } from "../report/figure_files.ts";
 import { type Chart, lineChart } from "../report/line_chart.ts";
 import { barChart } from "../report/bar_chart.ts";
 import { drawCharts } from "../report/charts.ts";
 import { comparisonTable, headsOf, metricTable } from "../report/comparison_table.ts";
 import { COMPARISON_COLUMNS, comparisonLines, runLines, toCsv } from "../report/format_csv.ts";
 import { chart, formatPage, heading, type Markup, paragraph, warning } from "../report/page.ts";
-import { definitionsAsHtml, provenanceAsHtml, workloadTable } from "../report/provenance_html.ts";
+import {
+  advantagesAsHtml,
+  definitionsAsHtml,
+  provenanceAsHtml,
+  workloadTable,
+} from "../report/provenance_html.ts";
 import { type Table, tableAsHtml, tableAsLatex, tableAsText } from "../report/tables.ts";
 import type { RunResult } from "../simulation/run.ts";
+import type { WorkloadFacts } from "../report/provenance.ts";
+import type { Margins } from "../workloads/changes/measured_jobs.ts";
 import {
   deviationLines,
   deviationsOf,
@@ -41,6 +55,10 @@ export function reportOf({ manifest, runs }: ExperimentResults): ExperimentRepor
   for (const { workload, result } of runs) workloads.get(workload)!.push(result);
   const results = runs.map(({ result }) => result);
   const metrics = figuresOf(results);
+  // The runs lack a count that is always 0, and a class in which no job has ended.
+  if (!metrics.some(({ name }) => name === manifest.metric)) {
+    metrics.push(builtInFigure(manifest.metric)!);
+  }
   const metric = metrics.find(({ name }) => name === manifest.metric)!;
   const compared = compareWorkloads(workloads, metric, metrics);
   const files = new Map([[RUNS_FILE, formatLines([manifest, ...runs])]]);
@@ -51,7 +69,7 @@ export function reportOf({ manifest, runs }: ExperimentResults): ExperimentRepor
     comparisonLines(it).map((it) => [name, ...it])
   );
   files.set("tables/comparison.csv", toCsv([["workload", ...COMPARISON_COLUMNS], ...lines]));
-  const remarks = remarksOn(metric, workloads);
+  const remarks = [...remarksOn(metric, workloads), ...marginRemarks(metric, manifest)];
   const remarked = (table: Table) => ({ ...table, caption: [table.caption, ...remarks].join(" ") });
   const tables = new Map([["comparison", remarked(metricTable(compared, metric, "workload"))]]);
   const rankings = rankingsOf(workloads, metric);
@@ -87,7 +105,9 @@ export function reportOf({ manifest, runs }: ExperimentResults): ExperimentRepor
   const figures = published
     ? paperFigures(workloads, published)
     : new Map([...curvesOf(manifest, compared, metric), ...chartsFor(workloads, compared, metric)]);
-  for (const [name, svg] of figures) files.set(`figures/${name}.svg`, `${svg}\n`);
+  for (const [name, svg] of figures) {
+    files.set(`figures/${name}.svg`, signedFigure(`${name}.svg`, svg));
+  }
   const problems = problemsOf(compared);
   const sections = [
     ...problems.map(warning),
@@ -118,6 +138,18 @@ function remarksOn(metric: Figure, workloads: ReadonlyMap<string, RunResult[]>):
       "metric; set a metric that all workloads have.",
     ],
   ];
+}
+
+function marginRemarks(metric: Figure, { workloads }: Manifest): string[] {
+  const byText = Map.groupBy(workloads, (it) => describeMargins(metric, marginsOf(it)));
+  byText.delete("");
+  return [...byText].map(([without, own]) =>
+    `Results of ${own.map(({ name }) => name).join(", ")} are ${without}.`
+  );
+}
+
+function marginsOf({ settings: { warmUp = 0, coolDown = 0 } }: WorkloadFacts): Margins {
+  return { warmUp: Number(warmUp), coolDown: Number(coolDown) };
 }
 
 /** The ranking metric is one family of tests, all other metrics together are another. */
@@ -151,10 +183,12 @@ function curvesOf(manifest: Manifest, compared: Compared, metric: Figure): Map<s
       { load: Number(settings.load), comparison: compared.get(name)! }
     ));
     const name = sweep[0].name.replace(/-[\d.]+$/, "");
-    curves.set(`by_load_${name}`, drawCurve(loadCurve(points, metric), name));
+    curves.set(`by_load_${name}`, drawCurve(loadCurve(points, metric, marginsOf(sweep[0])), name));
   }
-  for (const [name, comparison] of compared) {
-    for (const [parameter, curve] of parameterCurves(comparison, metric)) {
+  for (const workload of manifest.workloads) {
+    const { name } = workload;
+    const own = parameterCurves(compared.get(name)!, metric, marginsOf(workload));
+    for (const [parameter, curve] of own) {
       curves.set(`by_${parameter}_${name}`, drawCurve(curve, name));
     }
   }
@@ -180,9 +214,10 @@ function chartsFor(
       title: metric.title,
       xTitle: "workload",
       yTitle: nameOf(metric),
+      leastY: leastOf(metric),
       isZoomed: true,
       categories: shown.map(([name]) => name),
-      series: shown[0][1].policies.map((name, at) => ({
+      series: seriesNames(shown).map((name, at) => ({
         name,
         bars: shown.map(([, { figures }]) => figures[0].estimates[at]),
       })),
@@ -199,6 +234,10 @@ function chartsFor(
   return charts;
 }
 
+function seriesNames(shown: readonly (readonly [string, Comparison])[]): string[] {
+  return legendNames(shown[0][1].policies, shown.map(([, { figures }]) => figures[0]));
+}
+
 /** Relative, so that workloads whose values differ in size share one axis. */
 function differenceChart(shown: readonly (readonly [string, Comparison])[]): string {
   const [[, { policies, figures: [{ figure }] }]] = shown;
@@ -207,9 +246,10 @@ function differenceChart(shown: readonly (readonly [string, Comparison])[]): str
     title: `${figure.title}, difference from ${policies[0]} (${figure.better} is better)`,
     xTitle: "workload",
     yTitle: isPercent ? "percentage points" : `% of ${policies[0]}`,
+    leastY: figure.isOwn ? undefined : -100,
     isZoomed: true,
     categories: shown.map(([name]) => name),
-    series: policies.map((name, at) => ({
+    series: seriesNames(shown).map((name, at) => ({
       name,
       bars: shown.map(([, { figures: [{ estimates: [first], differences }] }]) => {
         const own = at === 0 ? { mean: 0, low: 0, high: 0 } : differences[at - 1]?.estimate;
@@ -243,6 +283,7 @@ function formatReport(
   return formatPage(title, [
     paragraph(`Experiment ${experiment}; seeds ${seeds.join(", ")}.`),
     ...[...assumptions].map((text) => paragraph(`Note: ${text}.`)),
+    ...advantagesAsHtml(manifest),
     ...results,
     paragraph(
       "The tests of the first table are corrected together, and those of all other metrics.",

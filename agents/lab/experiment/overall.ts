@@ -1,6 +1,6 @@
 /** PURE. The ranking metric of an experiment over all its workloads. */
 import type { ComparedFigure } from "../simulation/analysis/compare.ts";
-import { formatBound, nameOf } from "../report/format_table.ts";
+import { formatBound, marksOf, nameOf } from "../report/format_table.ts";
 import type { Table } from "../report/tables.ts";
 import { meanOf } from "../statistics.ts";
 
@@ -19,7 +19,7 @@ export function overallTable(
     const differences = workloads.map(({ differences }) => differences[at - 1]);
     const mark = differences.some((it) => it?.isUnrated)
       ? " n.r."
-      : differences.some((it) => it?.isIncomplete)
+      : workloads.some((it) => marksOf(it, 1)[at] === "n.c.")
       ? " n.c."
       : "";
     return [

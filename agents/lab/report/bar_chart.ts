@@ -1,6 +1,6 @@
 /** Bar charts as standalone SVG: one group of bars per category, one bar per series. */
 import type { Estimate } from "../statistics.ts";
-import { colourOf, frame, PLOT, scaleOf, type Titles } from "./line_chart.ts";
+import { colourOf, frame, legendText, PLOT, scaleOf, type Titles } from "./line_chart.ts";
 import { escapeXml } from "./page.ts";
 
 export interface BarChart extends Titles {
@@ -21,13 +21,12 @@ export function barChart(chart: BarChart): string {
   const values = series.flatMap(({ bars }) =>
     bars.flatMap((it) => it ? [it.high, isZoomed ? it.low : 0, it.reference ?? it.high] : [])
   );
-  const ys = scaleOf(values, PLOT.bottom, PLOT.top);
+  const ys = scaleOf(values, PLOT.bottom, PLOT.top, chart.leastY);
   const group = (PLOT.right - PLOT.left) / categories.length;
   const width = group / (series.length + 1);
   const round = (x: number) => Number(x.toFixed(1));
   const legendY = (index: number) => PLOT.top + 8 + 20 * index;
-  const legend = (index: number, name: string) =>
-    `<text x="${PLOT.right + 38}" y="${legendY(index)}" dy="4">${escapeXml(name)}</text>`;
+  const legend = (index: number, name: string) => legendText(name, legendY(index));
   const diamond = (x: number, y: number) =>
     `<path d="M${x} ${round(y - 4)}l4 4-4 4-4-4Z" fill="#fff" stroke="#000"/>`;
   return frame(chart, ys, [

@@ -1,13 +1,6 @@
 /** PURE. Comparisons of policies as tables for papers. */
 import type { ComparedFigure, Comparison } from "../simulation/analysis/compare.ts";
-import {
-  formatBound,
-  formatEstimate,
-  isMarked,
-  markOf,
-  nameOf,
-  shownFigures,
-} from "./format_table.ts";
+import { formatBound, formatEstimate, marksOf, nameOf, shownFigures } from "./format_table.ts";
 import { NO_BASELINE, SAME_WORKLOAD, withoutVerdicts } from "./format_table.ts";
 import type { Figure } from "../simulation/analysis/figures.ts";
 import type { Table } from "./tables.ts";
@@ -58,11 +51,12 @@ export function headsOf(comparisons: readonly Comparison[]): string[] {
 
 /** One per policy, then the bound. */
 export function cellsOf(
-  { estimates, differences, bound }: ComparedFigure,
+  compared: ComparedFigure,
   seeds: number,
 ): string[] {
-  const marks = ["", ...differences.map((it) => isMarked(it, seeds) ? ` ${markOf(it!)}` : "")];
-  return [...estimates.map((it, at) => formatEstimate(it) + marks[at]), formatBound(bound)];
+  const marks = marksOf(compared, seeds);
+  const cells = compared.estimates.map((it, at) => `${formatEstimate(it)} ${marks[at]}`.trimEnd());
+  return [...cells, formatBound(compared.bound)];
 }
 
 export function legendOf(comparisons: readonly Comparison[]): string {

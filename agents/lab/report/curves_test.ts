@@ -4,12 +4,15 @@ import { join } from "node:path";
 import { fileOf, runSource, type Settings } from "../../../tests/support/simulated_files.ts";
 import { compare } from "../simulation/analysis/compare.ts";
 import { metricsOf } from "../simulation/analysis/figures.ts";
+import { findPolicySources } from "../simulation/policies/load_policy.ts";
 import type { RunResult } from "../simulation/run.ts";
 import { comparisonTable } from "./comparison_table.ts";
 import { findMetric, loadCurve, parameterCurves } from "./curves.ts";
 import { formatHtml } from "./format_html.ts";
 import { type LoadResults, writeLoadSweep } from "./load_sweep.ts";
-import { filesIn } from "./write_results.ts";
+import { lineChart } from "./line_chart.ts";
+import { describePolicy, describeProgram, describeWorkload } from "./provenance.ts";
+import { filesIn, writeFigures } from "./write_results.ts";
 
 const NODES = ["sn,cpu_milli,memory_mib", "n,4000,1024"];
 const WAITING = "job_waiting_mean_seconds";
@@ -91,4 +94,75 @@ Deno.test("a report states that a policy knew the durations, and a paper's table
   const titles = comparisonTable(compare([fifo, sjf])).rows.map(([title]) => title);
   assert.doesNotMatch(titles.join("\n"), /energy|waiting of jobs, mean|p50/);
   assert(titles.includes("bounded slowdown of jobs, mean"));
+});
+
+const NO_FILES = { json: null, csv: null, html: null, svg: null };
+
+Deno.test("a sweep shows which policy drops jobs, and states its warm-up", async () => {
+  const dropper = fileOf("drop.ts", [
+    "export default { schedule(c) { for (const j of [...c.pending()]) c.start(j) || c.reject(j); } };",
+  ]);
+  const jobs = ["arrival,duration,cpus", "0,10,4", "100,10,4", "200,10,4", "300,10,4"];
+  const margins = { warmUp: 25 };
+  const points: LoadResults[] = [];
+  for (const load of [3, 0.5]) {
+    const runs = await runsOf(jobs, { load, ...margins, policies: [dropper, "fifo"] });
+    points.push({ load, runs, margins, skippedRows: 0, command: "" });
+  }
+  const directory = await Deno.makeTempDir();
+  const metric = findMetric(WAITING, points[0].runs);
+  const table = await writeLoadSweep(filesIn(directory, NO_FILES), points, metric);
+  const page = await Deno.readTextFile(join(directory, "report.html"));
+  await Deno.remove(directory, { recursive: true });
+  assert.match(table.rows[0].join("|"), /^3\|0 n\.c\.\|[\d.]+\|0$/);
+  assert.match(table.caption, /without the first 25 % of the jobs/);
+  assert.match(page, /drop \(omits jobs\)<\/text>[^]*>fifo<\/text>/);
+  assert.match(page, />load \(results without the first 25 % of the jobs\)</);
+  assert.match(page, /<p>Rejected pods, lower is better/);
+});
+
+Deno.test("the axis of a slowdown begins at 1", async () => {
+  const [run] = await runsOf(QUEUE, { slowdownBound: 0, by: "tenant" });
+  const metric = findMetric("slowdown_mean:a", [run]);
+  const svg = lineChart(loadCurve([{ load: 1, comparison: compare([run]) }], metric));
+  assert.equal(/text-anchor="end">([^<]+)/.exec(svg)![1], "1");
+  assert.match(metric.definition, /^Mean bounded slowdown .* one class/);
+});
+
+Deno.test("a report states oracles and free preemptions", async () => {
+  const oracle = fileOf("seer.ts", [
+    "export default { oracle: true, order: (j) => j.durationMillis };",
+  ]);
+  const policies = await Promise.all((await findPolicySources([oracle])).map(describePolicy));
+  const [program, runs] = [await describeProgram(), await runsOf(QUEUE)];
+  const pageWith = async (costs: object) => {
+    const workload = await describeWorkload({
+      ...{ name: "w", demandPercent: null, scale: 1, skippedRows: 0 },
+      source: { kind: "manifests", files: [] },
+      trace: { nodes: [], pods: [], costs },
+    });
+    return formatHtml({
+      runs,
+      command: "",
+      provenance: { program, policies, workloads: [workload] },
+    });
+  };
+  const free = await pageWith({ savesOnEviction: true });
+  assert.match(free, /Note: policy seer is an oracle[^]*Note: preemptions are free/);
+  assert.doesNotMatch(await pageWith({ savesOnEviction: true, restartMillis: 1 }), /are free/);
+});
+
+Deno.test("new figures replace earlier ones, but no file of the user", async () => {
+  const directory = await Deno.makeTempDir();
+  const files = filesIn(directory, NO_FILES);
+  const pathOf = (name: string) => join(files.svg!, `${name}.svg`);
+  await writeFigures(files, new Map([["by_load", "<svg/>"], ["edited", "<svg/>"]]));
+  await Deno.copyFile(pathOf("by_load"), pathOf("copied"));
+  const text = await Deno.readTextFile(pathOf("edited"));
+  await Deno.writeTextFile(pathOf("edited"), text.replace("<svg", "<svg id='a'"));
+  await Deno.writeTextFile(pathOf("own"), "<svg/>\n");
+  await writeFigures(files, new Map([["new", "<svg/>"]]));
+  const names = [...Deno.readDirSync(files.svg!)].map(({ name }) => name).sort();
+  await Deno.remove(directory, { recursive: true });
+  assert.deepEqual(names, ["copied.svg", "edited.svg", "new.svg", "own.svg"]);
 });

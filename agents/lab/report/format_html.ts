@@ -1,32 +1,27 @@
 /** An experiment as one self-contained page: table, charts, and how to repeat it. */
-import { compare, type Difference } from "../simulation/analysis/compare.ts";
-import {
-  formatBound,
-  formatEstimate,
-  isMarked,
-  SAME_WORKLOAD,
-  shownFigures,
-} from "./format_table.ts";
-import { markOf, withoutVerdicts } from "./format_table.ts";
+import { compare } from "../simulation/analysis/compare.ts";
+import { formatBound, formatEstimate, SAME_WORKLOAD, shownFigures } from "./format_table.ts";
+import { marksOf, withoutVerdicts } from "./format_table.ts";
 import { formatMoves } from "../simulation/analysis/moved.ts";
 import type { RunResult } from "../simulation/run.ts";
 import { drawCharts } from "./charts.ts";
 import { parameterCurves } from "./curves.ts";
 import { lineChart } from "./line_chart.ts";
 import { chart, formatPage, type Markup, markup, paragraph, warning } from "./page.ts";
-import { definitionsAsHtml, provenanceAsHtml } from "./provenance_html.ts";
+import { advantagesAsHtml, definitionsAsHtml, provenanceAsHtml } from "./provenance_html.ts";
 import type { Results } from "./results.ts";
 import { tableAsHtml } from "./tables.ts";
 
-function formatMark(difference: Difference | null): string | Markup {
-  if (difference === null) return "";
-  if (difference.verdict === "same") return ` ${markOf(difference)}`;
-  return markup` <span class="${difference.verdict}">${markOf(difference)}</span>`;
+function formatMark(mark: string): string | Markup {
+  if (mark === "better" || mark === "worse") return markup` <span class="${mark}">${mark}</span>`;
+  return mark && ` ${mark}`;
 }
 
 /** @returns SVG by file name without extension */
-export function chartsFor({ runs, metric }: Pick<Results, "runs" | "metric">): Map<string, string> {
-  const curves = metric === undefined ? [] : [...parameterCurves(compare(runs), metric)];
+export function chartsFor(
+  { runs, metric, margins }: Pick<Results, "runs" | "metric" | "margins">,
+): Map<string, string> {
+  const curves = metric === undefined ? [] : [...parameterCurves(compare(runs), metric, margins)];
   const drawn = curves.map(([name, curve]) => [`by_${name}`, lineChart(curve)] as const);
   return new Map([...drawn, ...drawCharts(runs)]);
 }
@@ -38,17 +33,16 @@ export function warningsAsHtml(runs: readonly RunResult[], prefix = ""): Markup[
 }
 
 export function formatHtml(
-  { runs, command, metric, provenance, moves = null, assumptions = [] }: Omit<
+  { runs, command, metric, margins, provenance, moves = null, assumptions = [] }: Omit<
     Results,
     "skippedRows"
   >,
 ): string {
   const { policies, problems, seeds, isSampled, figures } = compare(runs);
-  const rows = shownFigures(figures).map(({ figure, estimates, differences, bound }) => {
-    const cells = estimates.map((value, at) => {
-      const mark = at > 0 && isMarked(differences[at - 1], seeds);
-      return markup`${formatEstimate(value)}${mark && formatMark(differences[at - 1])}`;
-    });
+  const rows = shownFigures(figures).map((compared) => {
+    const { figure, estimates, bound } = compared;
+    const marks = marksOf(compared, seeds).map(formatMark);
+    const cells = estimates.map((value, at) => markup`${formatEstimate(value)}${marks[at]}`);
     return [`${figure.title} ${figure.unit}`, ...cells, formatBound(bound)];
   });
   const [baseline] = policies;
@@ -65,7 +59,8 @@ export function formatHtml(
     seeds > 1 && policies.length > 1 && problems[0] === "" ? paragraph(legend) : null,
     ...notes.map((text) => paragraph(`Note: ${text}.`)),
     ...warningsAsHtml(runs),
-    ...chartsFor({ runs, metric }).values().map(chart),
+    ...provenance === undefined ? [] : advantagesAsHtml(provenance),
+    ...chartsFor({ runs, metric, margins }).values().map(chart),
     moves && markup`<h2>Pods that moved</h2><pre>${formatMoves(moves)}</pre>`,
     definitionsAsHtml(figures.map(({ figure }) => figure)),
     ...provenance === undefined ? [] : provenanceAsHtml(provenance),

@@ -18,22 +18,19 @@ export function formatTable(comparison: Comparison, isFull = false): string {
   const { policies, problems, seeds, figures } = comparison;
   const hasRanges = seeds > 1 && policies.length > 1;
   const hasEffects = isFull && hasRanges;
-  const rows = (isFull ? figures : shownFigures(figures)).map((
-    it,
-  ): readonly string[] => [
-    nameOf(it.figure),
-    ...it.estimates.flatMap((value, at) => {
-      const text = formatEstimate(value);
-      if (at === 0) return [text];
+  const rows = (isFull ? figures : shownFigures(figures)).map((it): readonly string[] => {
+    const marks = marksOf(it, seeds);
+    const cells = it.estimates.flatMap((value, at) => {
+      const [text, mark] = [formatEstimate(value), marks[at]];
+      if (at === 0 || !hasRanges) return [`${text} ${mark}`.trimEnd()];
       const difference = it.differences[at - 1];
-      if (!hasRanges) return [difference?.isIncomplete ? `${text} n.c.` : text];
       if (difference === null) return hasEffects ? [text, ""] : [text];
       return hasEffects
-        ? [text, formatEffect(difference)]
-        : [`${text} ${markOf(difference).padEnd(MARKS.better.length)}`];
-    }),
-    ...isFull ? [formatBound(it.bound)] : [],
-  ]);
+        ? [text, formatEffect(mark, difference)]
+        : [`${text} ${mark.padEnd(MARKS.better.length)}`];
+    });
+    return [nameOf(it.figure), ...cells, ...isFull ? [formatBound(it.bound)] : []];
+  });
   if (isFull) {
     const known = new Set(figures.map(({ figure }) => figure));
     for (const [at, figure] of FIGURES.entries()) {
@@ -86,11 +83,11 @@ export const SAME_WORKLOAD =
 const NOT_TESTED = "n.t. = not tested: every seed gave the same values, which count as " +
   "one run; a policy's function setup receives the seed for its random choices";
 
-const NOT_COMPARABLE = "n.c. = not comparable: the policy with the better value left more pods " +
-  "without a node or unfinished, or rejected them, and the metric ignores those";
+const NOT_COMPARABLE = "n.c. = not comparable: this policy has a better value, but left more " +
+  "pods without a node or unfinished, or rejected them, and the metric ignores those";
 
 /** One seed allows no test, but shows if two values are of different jobs. */
-export function isMarked(difference: Difference | null, seeds: number): boolean {
+function isMarked(difference: Difference | null, seeds: number): boolean {
   return difference !== null && (seeds > 1 || difference.isIncomplete === true);
 }
 
@@ -114,12 +111,34 @@ const EFFECT = "\neffect: the mean difference from seed to seed, in standard dev
   "\nbound: no policy can be better";
 
 /** `better 4.1`, or only a mark if every seed shows the same difference. */
-function formatEffect(difference: Difference): string {
-  const { effect } = difference;
-  return markOf(difference) + (effect === null ? "" : ` ${Math.abs(effect).toFixed(1)}`);
+function formatEffect(mark: string, { effect }: Difference): string {
+  return mark === "" || effect === null ? mark : `${mark} ${Math.abs(effect).toFixed(1)}`;
 }
 
-export function markOf({ verdict, isIncomplete, isUnrated, isUntested }: Difference): string {
+/**
+ * The mark of a difference is on the later policy, except that `n.c.` is on the one that gains.
+ * @returns one per policy; "" = none
+ */
+export function marksOf({ figure, differences }: ComparedFigure, seeds: number): string[] {
+  const favoursFirst = (it: Difference | null) =>
+    it?.isIncomplete === true && it.estimate.mean > 0 !== (figure.better === "higher");
+  return [
+    differences.some(favoursFirst) ? "n.c." : "",
+    ...differences.map((it) => isMarked(it, seeds) && !favoursFirst(it) ? markOf(it!) : ""),
+  ];
+}
+
+/** @returns the names of the policies for the legend of a chart of one metric */
+export function legendNames(
+  policies: readonly string[],
+  compared: readonly ComparedFigure[],
+): string[] {
+  return policies.map((name, at) =>
+    compared.some(({ omitsMore }) => omitsMore[at]) ? `${name} (omits jobs)` : name
+  );
+}
+
+function markOf({ verdict, isIncomplete, isUnrated, isUntested }: Difference): string {
   if (isUnrated) return "n.r.";
   return isIncomplete ? "n.c." : isUntested ? "n.t." : MARKS[verdict];
 }
@@ -140,11 +159,16 @@ function isTelling({ estimates, figure }: ComparedFigure): boolean {
   return figure.isOwn || estimates.some((it) => it !== null && (it.low !== 0 || it.high !== 0));
 }
 
-/** `95.39 ±0.06`: the mean, and half the width of the range; a dash for a failed policy. */
+/**
+ * `95.39 ±0.06`: the mean, and half the width of the range; `4430 [3900, 5032]` for a ratio; a dash
+ * for a failed policy.
+ */
 export function formatEstimate(estimate: Estimate | null): string {
   if (estimate === null) return "-";
-  const { mean, high } = estimate;
+  const { mean, low, high, isRatio } = estimate;
   const half = high - mean;
   const digits = half === 0 && Number.isInteger(mean) ? 0 : digitsOf(Math.abs(mean));
-  return half === 0 ? mean.toFixed(digits) : `${mean.toFixed(digits)} ±${half.toFixed(digits)}`;
+  const format = (value: number) => value.toFixed(digits);
+  if (half === 0) return format(mean);
+  return format(mean) + (isRatio ? ` [${format(low)}, ${format(high)}]` : ` ±${format(half)}`);
 }

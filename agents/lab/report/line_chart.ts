@@ -16,11 +16,13 @@ export interface Titles {
   readonly title: string;
   readonly xTitle: string;
   readonly yTitle: string;
+  /** The lowest possible y; the axis and the intervals end there. Absent = unknown. */
+  readonly leastY?: number;
 }
 
 export interface Chart extends Titles {
   readonly lines: readonly Line[];
-  /** True if the y axis includes 0. */
+  /** True if the y axis includes 0, or begins at a `leastY` above it. */
   readonly fromZero?: boolean;
   /** True if each point has a mark, because the lines only connect a few measurements. */
   readonly hasMarks?: boolean;
@@ -34,8 +36,9 @@ const LEFT = 64;
 const RIGHT = 176;
 const TOP = 36;
 const BOTTOM = 44;
-/** A longer title is narrowed to fit. */
+/** Longer texts are narrowed to fit. */
 const TITLE_CHARACTERS = 80;
+const LEGEND_CHARACTERS = 23;
 
 export const PLOT = { left: LEFT, right: WIDTH - RIGHT, top: TOP, bottom: HEIGHT - BOTTOM };
 
@@ -56,7 +59,7 @@ export function lineChart(chart: Chart): string {
     PLOT.right,
   );
   const heights = points.flatMap(({ y, low = y, high = y }) => [low, high]);
-  const ys = scaleOf(chart.fromZero ? [0, ...heights] : heights, PLOT.bottom, TOP);
+  const ys = scaleOf(chart.fromZero ? [0, ...heights] : heights, PLOT.bottom, TOP, chart.leastY);
   return frame(chart, ys, [
     ...xTicks(xs),
     ...chart.lines.map((line, at) => drawLine(line, at, xs.at, ys.at)),
@@ -130,7 +133,15 @@ function drawLine({ name, points }: Line, index: number, x: Place, y: Place): st
   return `${band}<path d="${path}" fill="none" stroke="${colour}" stroke-width="2" ` +
     `stroke-dasharray="${dash}"/><path d="M${WIDTH - RIGHT + 12} ${legendY}h20" ` +
     `stroke="${colour}" stroke-width="3" stroke-dasharray="${dash}"/>` +
-    `<text x="${WIDTH - RIGHT + 38}" y="${legendY}" dy="4">${escapeXml(name)}</text>`;
+    legendText(name, legendY);
+}
+
+export function legendText(name: string, y: number): string {
+  const x = PLOT.right + 38;
+  const fit = name.length > LEGEND_CHARACTERS
+    ? ` textLength="${WIDTH - x}" lengthAdjust="spacingAndGlyphs"`
+    : "";
+  return `<text x="${x}" y="${y}" dy="4"${fit}>${escapeXml(name)}</text>`;
 }
 
 function drawMarks({ points }: Line, index: number, x: Place, y: Place): string {
@@ -139,9 +150,17 @@ function drawMarks({ points }: Line, index: number, x: Place, y: Place): string 
     .join("");
 }
 
-/** Round ticks for all values, and the mapping from values to positions. */
-export function scaleOf(values: readonly number[], from: number, to: number): Scale {
-  const least = values.reduce((a, b) => Math.min(a, b), Infinity);
+/**
+ * Round ticks for all values, and the mapping from values to positions.
+ * @param floor the scale has nothing below it, and lower values are placed at it
+ */
+export function scaleOf(
+  values: readonly number[],
+  from: number,
+  to: number,
+  floor = -Infinity,
+): Scale {
+  const least = Math.max(floor, values.reduce((a, b) => Math.min(a, b), Infinity));
   const most = values.reduce((a, b) => Math.max(a, b), -Infinity);
   const [low, high] = least === Infinity ? [0, 1] : [least, most - least > 1e-9 ? most : least + 1];
   const step = niceStep((high - low) / 9);
@@ -150,10 +169,11 @@ export function scaleOf(values: readonly number[], from: number, to: number): Sc
   const count = Math.round((last - first) / step);
   const ticks = Array.from(
     { length: count + 1 },
-    (_, at) => Number((first + at * step).toPrecision(12)),
+    (_, at) => Math.max(floor, Number((first + at * step).toPrecision(12))),
   );
+  const start = Math.max(floor, first);
   const at = (value: number) =>
-    Number((from + (value - first) / (last - first) * (to - from)).toFixed(1));
+    Number((from + (Math.max(floor, value) - start) / (last - start) * (to - from)).toFixed(1));
   return { ticks, at };
 }
 

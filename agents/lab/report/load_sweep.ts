@@ -1,24 +1,23 @@
 /** The report of runs at several loads: a table and a curve of one metric, and all runs. */
-import { join } from "node:path";
 import { compareAll } from "../simulation/analysis/compare.ts";
-import type { Figure } from "../simulation/analysis/figures.ts";
+import { type Figure, figuresOf, OMISSION_NAMES } from "../simulation/analysis/figures.ts";
+import { isLoadNote } from "../workloads/changes/offered_load.ts";
 import { metricTable } from "./comparison_table.ts";
-import { loadCurve } from "./curves.ts";
+import { describeMargins, loadCurve, type LoadPoint } from "./curves.ts";
 import { runLines, toCsv } from "./format_csv.ts";
 import { warningsAsHtml } from "./format_html.ts";
 import { lineChart } from "./line_chart.ts";
 import { chart, formatPage, markup, paragraph } from "./page.ts";
-import { definitionsAsHtml, provenanceAsHtml } from "./provenance_html.ts";
+import { advantagesAsHtml, definitionsAsHtml, provenanceAsHtml } from "./provenance_html.ts";
 import type { Results } from "./results.ts";
 import { type Table, tableAsHtml, tableAsLatex } from "./tables.ts";
-import { jsonOf, type ResultFiles, writeFile } from "./write_results.ts";
+import { jsonOf, type ResultFiles, writeFigures, writeFile } from "./write_results.ts";
 
 export interface LoadResults extends Results {
   readonly load: number;
 }
 
 /**
- * The tests of all loads are one family.
  * @returns the table of the metric
  * Errors: rejects with StartupError.
  */
@@ -27,14 +26,8 @@ export async function writeLoadSweep(
   points: readonly LoadResults[],
   metric: Figure,
 ): Promise<Table> {
-  const comparisons = compareAll(points.map(({ runs }) => runs), [metric]);
-  const curve = points.map(({ load }, at) => ({ load, comparison: comparisons[at] }));
-  const table = metricTable(
-    new Map(curve.map((it) => [String(it.load), it.comparison])),
-    metric,
-    "load",
-  );
-  const svg = lineChart(loadCurve(curve, metric));
+  const table = tableOf(points, metric);
+  const svg = lineChart(loadCurve(compareLoads(points, metric), metric, points[0].margins));
   if (files.json !== null) {
     const loads = points.map((it) => ({ load: it.load, ...jsonOf(it) }));
     await writeFile("--json", files.json, `${JSON.stringify({ schemaVersion: 1, loads })}\n`);
@@ -44,8 +37,21 @@ export async function writeLoadSweep(
   if (files.html !== null) {
     await writeFile("--html", files.html, formatHtml(points, metric, table, svg));
   }
-  if (files.svg !== null) await writeFile("--svg", join(files.svg, "by_load.svg"), `${svg}\n`);
+  await writeFigures(files, new Map([["by_load", svg]]));
   return table;
+}
+
+/** The tests of all loads are one family. */
+function compareLoads(points: readonly LoadResults[], metric: Figure): LoadPoint[] {
+  const comparisons = compareAll(points.map(({ runs }) => runs), [metric]);
+  return points.map(({ load }, at) => ({ load, comparison: comparisons[at] }));
+}
+
+function tableOf(points: readonly LoadResults[], metric: Figure): Table {
+  const rows = compareLoads(points, metric).map((it) => [String(it.load), it.comparison] as const);
+  const table = metricTable(new Map(rows), metric, "load");
+  const without = describeMargins(metric, points[0].margins);
+  return without === "" ? table : { ...table, caption: `${table.caption} Results are ${without}.` };
 }
 
 function formatRuns(points: readonly LoadResults[]): string {
@@ -54,6 +60,8 @@ function formatRuns(points: readonly LoadResults[]): string {
   return toCsv(lines.map((line, at) => [loads[at], ...line]));
 }
 
+const LOADS_NOTE = "for each load, all times between arrivals are multiplied by one factor";
+
 function formatHtml(
   points: readonly LoadResults[],
   metric: Figure,
@@ -61,14 +69,21 @@ function formatHtml(
   svg: string,
 ): string {
   const [{ command, provenance }] = points;
-  const assumptions = new Set(points.flatMap(({ assumptions = [] }) => assumptions));
+  const all = points.flatMap(({ assumptions = [] }) => assumptions);
+  const assumptions = new Set(all.map((text) => isLoadNote(text) ? LOADS_NOTE : text));
+  const runs = points.flatMap(({ runs }) => runs);
+  const omissions = figuresOf(runs).filter(({ name, of }) =>
+    name !== metric.name && OMISSION_NAMES.includes(name) && runs.some(of)
+  );
   const workloads = points.flatMap((it) => it.provenance?.workloads ?? []);
   return formatPage("Scheduling policies by load", [
     chart(svg),
     tableAsHtml(table),
+    ...omissions.map((figure) => tableAsHtml(tableOf(points, figure))),
     ...[...assumptions].map((text) => paragraph(`Note: ${text}.`)),
-    ...warningsAsHtml(points.flatMap(({ runs }) => runs)),
-    definitionsAsHtml([metric]),
+    ...warningsAsHtml(runs),
+    ...provenance === undefined ? [] : advantagesAsHtml(provenance),
+    definitionsAsHtml([metric, ...omissions]),
     ...provenance === undefined ? [] : provenanceAsHtml({ ...provenance, workloads }),
     markup`<h2>To repeat it</h2><code>${command}</code>`,
   ]);

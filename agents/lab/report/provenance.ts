@@ -112,6 +112,9 @@ export async function describeFile(path: string, name = basename(path)): Promise
   return { name, bytes, sha256: hash.digest("hex") };
 }
 
+/** The description of a policy with `oracle: true`. */
+export const ORACLE = "custom policy; an oracle, which reads the true durations of jobs";
+
 export async function describePolicy(source: PolicySource): Promise<PolicyFacts> {
   const { name } = source;
   if (source.kind === "builtIn") {
@@ -136,7 +139,9 @@ export async function describePolicy(source: PolicySource): Promise<PolicyFacts>
     ...await describeFile(path, relative(dirname(given), path)),
     text: await readTextFile(path),
   }));
-  const description = source.kind === "module" ? "custom policy" : "scheduler configuration";
+  const isModule = source.kind === "module";
+  const kind = isModule ? "custom policy" : "scheduler configuration";
+  const description = isModule && source.isOracle ? ORACLE : kind;
   return { name, description, sources: await Promise.all(sources) };
 }
 
@@ -165,7 +170,7 @@ export async function inputsOf(
 ): Promise<{ readonly format: string; readonly files: readonly string[] }> {
   switch (source.kind) {
     case "tables":
-      return { format: "tables in the format of openb", files: [source.nodes, source.pods] };
+      return { format: "tables of nodes and of jobs or pods", files: [source.nodes, source.pods] };
     case "manifests":
       return {
         format: "manifests",

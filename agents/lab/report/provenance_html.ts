@@ -2,7 +2,13 @@
 import { type Figure, TIME_OF_MEANS } from "../simulation/analysis/figures.ts";
 import { nameOf } from "./format_table.ts";
 import { heading, type Markup, markup, paragraph } from "./page.ts";
-import type { FileFacts, Program, Provenance, WorkloadFacts } from "./provenance.ts";
+import {
+  type FileFacts,
+  ORACLE,
+  type Program,
+  type Provenance,
+  type WorkloadFacts,
+} from "./provenance.ts";
 import { type Table, tableAsHtml } from "./tables.ts";
 
 export function formatProgram({ version, commit, sha256, deno }: Program): string {
@@ -25,6 +31,25 @@ export function workloadTable(workloads: readonly WorkloadFacts[]): Table {
     ]),
     textColumns: [0, 6],
   };
+}
+
+/** Notes about the oracles and the costs that give some policies an advantage. */
+export function advantagesAsHtml({ policies, workloads }: Provenance): Markup[] {
+  const oracles = policies.filter(({ description }) => description === ORACLE);
+  const free = workloads.filter(({ settings }) =>
+    settings.savesOnEviction && !settings.restartMillis && !settings.checkpointMillis
+  );
+  const names = free.map(({ name }) => name).join(", ");
+  const where = free.length < workloads.length ? ` in ${names}` : "";
+  const notes = [
+    ...oracles.map(({ name }) =>
+      `policy ${name} is an oracle: it reads the true durations of jobs, which no cluster knows`
+    ),
+    ...free.length === 0 ? [] : [
+      `preemptions are free${where}: an evicted job keeps all its work, and restarts without a delay`,
+    ],
+  ];
+  return notes.map((text) => paragraph(`Note: ${text}.`));
 }
 
 /** Lists each file once. */

@@ -2,6 +2,7 @@
 import type { Figure } from "../simulation/analysis/figures.ts";
 import type { Moves } from "../simulation/analysis/moved.ts";
 import type { RunResult } from "../simulation/run.ts";
+import type { Margins } from "../workloads/changes/measured_jobs.ts";
 import type { Provenance } from "./provenance.ts";
 
 export interface Results {
@@ -15,6 +16,8 @@ export interface Results {
   readonly provenance?: Provenance;
   /** The metric to draw against the parameters of policies; absent = none. */
   readonly metric?: Figure;
+  /** Absent = metrics count all jobs. */
+  readonly margins?: Margins;
   /** null = not requested. */
   readonly moves?: Moves | null;
 }

@@ -7,6 +7,7 @@ import { withoutDetails } from "../simulation/analysis/job_results.ts";
 import { type Sampling, workloadOf } from "../workloads/changes/resample.ts";
 import type { RunResult } from "../simulation/run.ts";
 import { comparisonTable } from "./comparison_table.ts";
+import { removeFigures, signedFigure } from "./figure_files.ts";
 import { formatCsv, POD_COLUMNS, podLines, toCsv } from "./format_csv.ts";
 import { chartsFor, formatHtml } from "./format_html.ts";
 import type { Results } from "./results.ts";
@@ -20,6 +21,8 @@ export interface ResultFiles {
   readonly html: string | null;
   /** A directory. */
   readonly svg: string | null;
+  /** True if the figures of earlier commands are deleted from `svg`. */
+  readonly replacesFigures?: boolean;
 }
 
 /** Adds the paths that are not set, with the names that experiments and benchmarks use. */
@@ -30,6 +33,7 @@ export function filesIn(directory: string, files: ResultFiles): ResultFiles {
     latex: files.latex ?? join(directory, "tables/comparison.tex"),
     html: files.html ?? join(directory, "report.html"),
     svg: files.svg ?? join(directory, "figures"),
+    replacesFigures: files.svg === null,
   };
 }
 
@@ -46,9 +50,19 @@ export async function writeResults(files: ResultFiles, results: Results): Promis
   if (files.html !== null) {
     await writeFile("--html", files.html, formatHtml(results));
   }
-  if (files.svg === null) return;
-  for (const [name, svg] of chartsFor(results)) {
-    await writeFile("--svg", join(files.svg, `${name}.svg`), `${svg}\n`);
+  if (files.svg !== null) await writeFigures(files, chartsFor(results));
+}
+
+/** @param figures SVG by file name without extension. Errors: rejects with StartupError. */
+export async function writeFigures(
+  { svg: directory, replacesFigures }: ResultFiles,
+  figures: ReadonlyMap<string, string>,
+): Promise<void> {
+  if (directory === null) return;
+  if (replacesFigures) await removeFigures(directory);
+  for (const [name, svg] of figures) {
+    const file = `${name}.svg`;
+    await writeFile("--svg", join(directory, file), signedFigure(file, svg));
   }
 }
 

@@ -20,7 +20,7 @@ import type { WorkloadSource } from "../workloads/load_workload.ts";
 import { type LoadedInput, loadInput } from "../simulation/load_input.ts";
 import { findModel } from "../simulation/model/load_model.ts";
 import { findMoves, formatMoves } from "../simulation/analysis/moved.ts";
-import { emptyClusterWarning } from "../workloads/changes/offered_load.ts";
+import { emptyClusterWarning, isLoadNote } from "../workloads/changes/offered_load.ts";
 import { findPolicySources } from "../simulation/policies/load_policy.ts";
 import { joinSweeps, type Sweep } from "../simulation/policies/parameters.ts";
 import { formatReplay } from "../workloads/recording/compare_replay.ts";
@@ -88,7 +88,8 @@ export async function simulate(options: SimulateOptions): Promise<0 | 1> {
   for (const load of loads.length > 0 ? loads : [null]) {
     experiments.push(await experimentOf({ ...options, load }, input, policies));
   }
-  const assumptions = [...new Set(experiments.flatMap(({ trace }) => trace.assumptions ?? []))];
+  const assumptions = [...new Set(experiments.flatMap(({ trace }) => trace.assumptions ?? []))]
+    .filter((text) => loads.length < 2 || !isLoadNote(text));
   printOmissions({ ...input.workload, assumptions }, input.skipped);
   const overlap = options.window && checkWindows(input.workload, options.window, options.seeds);
   if (overlap) console.error(`warning: ${overlap}`);
@@ -199,8 +200,9 @@ async function resultsOf(
   const provenance = (options.json ?? options.html) === null
     ? undefined
     : await provenanceOf(options, experiment, skippedRows);
-  const { command } = options;
-  return { runs, skippedRows, assumptions: trace.assumptions, command, moves, provenance };
+  const { command, warmUp, coolDown } = options;
+  const margins = { warmUp, coolDown };
+  return { runs, skippedRows, assumptions: trace.assumptions, command, margins, moves, provenance };
 }
 
 async function resume(path: string, experiment: WorkloadExperiment): Promise<KeptResults> {

@@ -9,10 +9,11 @@ import {
   ignoredPods,
   isComparedAsRatio,
   isRated,
+  leastOf,
   problemOf,
 } from "./figures.ts";
 import type { RunResult } from "../run.ts";
-import { ALPHA, holm, logarithmOf, pValueOf } from "./significance.ts";
+import { ALPHA, estimateAsRatio, holm, logarithmOf, pValueOf } from "./significance.ts";
 import { deviationOf, type Estimate, estimate, meanOf } from "../../statistics.ts";
 
 export interface Difference {
@@ -43,6 +44,8 @@ export interface ComparedFigure {
   readonly estimates: readonly (Estimate | null)[];
   /** One per policy except the first; null = it failed, or the first did. */
   readonly differences: readonly (Difference | null)[];
+  /** One per policy: true if the metric ignores more of its pods than of another policy's. */
+  readonly omitsMore: readonly boolean[];
   /** Mean over the seeds of the best value that any policy could reach; null = unknown. */
   readonly bound: number | null;
 }
@@ -103,9 +106,11 @@ function compareOne(runs: readonly RunResult[], all: readonly Figure[]): Compari
         problems[at] === "" ? runs.map((run) => figure.of(run)!) : null
       );
       const ignored = byPolicy.map(([, runs]) => ignoredPods(figure, runs));
+      const fewest = Math.min(...ignored.filter((_, at) => problems[at] === ""));
       return {
         figure,
-        estimates: [first, ...others].map((values) => values && estimate(values)),
+        estimates: [first, ...others].map((values) => values && estimateOf(figure, values)),
+        omitsMore: ignored.map((count, at) => problems[at] === "" && count > fewest),
         differences: others.map((values, at) => {
           if (first === null || values === null) return null;
           const difference = differ(first, values, {
@@ -121,6 +126,10 @@ function compareOne(runs: readonly RunResult[], all: readonly Figure[]): Compari
       };
     }),
   };
+}
+
+function estimateOf(figure: Figure, values: readonly number[]): Estimate {
+  return isComparedAsRatio(figure) ? estimateAsRatio(values, leastOf(figure)) : estimate(values);
 }
 
 /** Of each seed, the bound that holds for all policies. */

@@ -3,6 +3,7 @@ import assert from "node:assert/strict";
 import { rankingsOf } from "../../experiment/ranking.ts";
 import { compare } from "./compare.ts";
 import { FIGURES, problemOf } from "./figures.ts";
+import { estimateAsRatio } from "./significance.ts";
 import { formatTable } from "../../report/format_table.ts";
 import { SeededRandom } from "../../random.ts";
 import { comparisonLines, formatCsv } from "../../report/format_csv.ts";
@@ -81,7 +82,8 @@ Deno.test("a policy that leaves pods without a node wins no verdict or rank by w
   assert.deepEqual(ranksOf([...fair, ...fastWith({})]), [2, 1]);
   for (const left of [{ unschedulable: 1 }, { rejected: 1 }]) {
     const runs = [...fair, ...fastWith(left)];
-    assert.deepEqual([markOf(runs), markOf(runs.toReversed())], ["n.c.", "n.c."]);
+    assert.equal(markOf(runs), "n.c.");
+    assert.match(formatTable(compare(runs.toReversed())), /^waiting.* mean.*\] n\.c\. +2 *$/m);
     assert.deepEqual(ranksOf(runs), [1, null]);
     assert.equal(allocated(compare(runs)).verdict, "better");
     assert.match(formatHtml({ runs, command: "" }), /n\.c\. = not comparable/);
@@ -93,6 +95,19 @@ Deno.test("ranges follow Student's t-distribution", () => {
   const { mean, low, high } = estimate([2, 4, 4, 4, 5, 5, 7, 9]);
   assert.deepEqual([mean, low.toFixed(3), high.toFixed(3)], [5, "3.212", "6.788"]);
   assert.deepEqual(estimate([3]), { mean: 3, low: 3, high: 3 });
+});
+
+Deno.test("the interval of a time is a ratio around its arithmetic mean", () => {
+  const runs = [0, 100, 2000].map((seconds, at) => (
+    { ...runsOf("a", 1, 0)[at], waitingSeconds: spreadOf([seconds]) }
+  ));
+  // The symmetric interval is 700 ±2800, so the factor is e to the power of 4.
+  assert.match(
+    formatTable(compare(runs)),
+    /^waiting of pods, mean s +700.00 \[12\.8\d, 38\d{3}\.\d\d\]$/m,
+  );
+  assert.equal(estimateAsRatio([1, 1, 9], 1).low, 1);
+  assert.deepEqual(estimateAsRatio([0, 0]), { mean: 0, low: 0, high: 0 });
 });
 
 Deno.test("names of policies are escaped in tables and pages", () => {

@@ -1,9 +1,9 @@
 /**
- * PURE. Tests of significance. They use only operations that IEEE 754 rounds exactly, so that
+ * PURE. Tests of significance, and intervals. They use only operations that IEEE 754 rounds exactly, so that
  * reports are identical on all platforms.
  */
-import { log } from "../../../../scheduler/mod.ts";
-import { deviationOf, meanOf } from "../../statistics.ts";
+import { exp, log } from "../../../../scheduler/mod.ts";
+import { deviationOf, type Estimate, estimate, meanOf } from "../../statistics.ts";
 
 /** Error rate of a whole family of comparisons. */
 export const ALPHA = 0.05;
@@ -11,6 +11,20 @@ export const ALPHA = 0.05;
 /** @param x finite, above 0 */
 export function logarithmOf(x: number): number {
   return x >= 1 ? log(x) : -log(1 / x);
+}
+
+/**
+ * The arithmetic mean, with an interval that is a ratio around it: the standard error of the mean's
+ * logarithm is that of the mean, divided by the mean (the delta method).
+ * @param values from `least` up
+ * @param least the lowest possible value, from 0 up
+ */
+export function estimateAsRatio(values: readonly number[], least = 0): Estimate {
+  const symmetric = estimate(values);
+  const { mean, high } = symmetric;
+  if (high === mean || Math.min(...values) < least) return symmetric;
+  const factor = exp((high - mean) / mean);
+  return { mean, low: Math.max(least, mean / factor), high: mean * factor, isRatio: true };
 }
 
 /** @returns the two-sided p-value of the paired t-test; 1 for a single difference */

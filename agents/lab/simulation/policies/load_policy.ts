@@ -44,6 +44,8 @@ export type PolicySource =
     readonly kind: "module";
     readonly name: string;
     readonly url: string;
+    /** Set if it reads true durations; only `findPolicySources` sets it. */
+    readonly isOracle?: true;
     readonly parameters?: PolicyParameters;
   };
 
@@ -57,13 +59,16 @@ export async function findPolicySource(text: string): Promise<PolicySource> {
   return source;
 }
 
-/** Loads and closes a policy. @returns the names of its parameters */
-async function tryPolicy(source: PolicySource): Promise<readonly string[]> {
+/** Loads and closes a policy. */
+async function tryPolicy(
+  source: PolicySource,
+): Promise<{ readonly parameters: readonly string[]; readonly isOracle: boolean }> {
   using _console = divertConsole();
   using _exit = source.kind === "module" && !isPython(source.url) ? forbidExit() : null;
-  const { close, parameters = [] } = await loadPolicy(source);
+  const { close, queue, parameters = [] } = await loadPolicy(source);
+  const isOracle = source.kind === "module" && queue?.().oracle === true;
   close?.();
-  return parameters;
+  return { parameters, isOracle };
 }
 
 /**
@@ -79,12 +84,12 @@ export async function findPolicySources(
   // One after the other, because each replaces `console` for a while.
   for (const text of texts) {
     const source = await locatePolicy(text);
-    const names = await tryPolicy(source);
+    const { parameters: names, isOracle } = await tryPolicy(source);
     for (const name of names) known.add(name);
     for (const parameters of combinationsOf(sweep, names)) {
       const variant = withParameters(source, parameters);
       if (variant !== source) await tryPolicy(variant);
-      sources.push(variant);
+      sources.push({ ...variant, ...isOracle && { isOracle } });
     }
   }
   const unknown = Object.keys(sweep).find((name) => !known.has(name));

@@ -167,10 +167,15 @@ export function withLoad(workload: Workload, load: number, copies = 1): Workload
     assumptions: [
       ...workload.assumptions ?? [],
       `the load is ${load} instead of ${format(total(before))} (${before.resource}): times ` +
-      `between arrivals are multiplied by ${format(factor)}`,
+      `between arrivals are multiplied by ${Number(factor.toPrecision(4))}`,
       ...burstNotes(pods),
     ],
   };
+}
+
+/** True for the assumption in which `withLoad` states its factor. */
+export function isLoadNote(assumption: string): boolean {
+  return /^the load is \S+ instead of /.test(assumption);
 }
 
 function longestOf({ pods }: Workload): SimulatedPod {
