@@ -3,9 +3,8 @@
  * Source: the template functions and node strategies of scheduler_perf (v1.37).
  */
 import type { KubeObject } from "../../../api/meta.ts";
-import { resources } from "../../../api/resources.ts";
-import { mustTypeInfo } from "../../../api/schema/fields.ts";
-import { checkAs } from "../../../api/schema/strict.ts";
+import { mustTypeInfo, typeOfKind } from "../../../api/schema/fields.ts";
+import { checkDecoded } from "../../../api/schema/strict.ts";
 import { parseYaml } from "../../../api/text/yaml.ts";
 import {
   BUILT_IN_FUNCTIONS,
@@ -13,8 +12,6 @@ import {
   parseTemplate,
   type Template as Render,
 } from "../../../hollow/stages/go_template.ts";
-import { builtInKindOf } from "../../sources/built_in_kind.ts";
-import { nodeDefault } from "./nodes.ts";
 import { podDefault } from "./pods.ts";
 import {
   type CreateNodes,
@@ -71,10 +68,10 @@ export function parseObject(text: string): Template {
  * therefore doesn't decode. Unknown kinds are returned unchanged.
  */
 function decode(object: KubeObject): object {
-  const kind = builtInKindOf(object);
-  const resource = resources.find((it) => it.kind === kind);
-  if (resource === undefined) return object;
-  const checked = checkAs(resource, respelled(object, resource.typeName));
+  const { apiVersion, kind } = object;
+  const type = typeOfKind(String(apiVersion), String(kind));
+  if (type === undefined) return object;
+  const checked = checkDecoded(type.fullName, respelled(object, type.fullName));
   if (checked.kind === "error") throw new SyntaxError(checked.message);
   if (checked.unknown.length > 0) throw new SyntaxError(`a ${kind} has the ${checked.unknown[0]}`);
   return checked.value;
@@ -177,10 +174,28 @@ function declaredFeaturesOf({ params }: Workload): string[] {
   return Array.from({ length }, (_, at) => `Feature${at + 1}`).sort();
 }
 
+export function readyNode(
+  metadata: Template["metadata"],
+  capacity: Readonly<Record<string, string>>,
+  spec: object = {},
+): Template {
+  const conditions = [{ type: "Ready", status: "True" }];
+  return {
+    apiVersion: "v1",
+    kind: "Node",
+    metadata,
+    spec,
+    status: { capacity, conditions, phase: "Running" },
+  };
+}
+
+/** That of a node without a template. */
+export const CAPACITY = { pods: "110", cpu: "4", memory: "32Gi" } as const;
+
 /** @param first number of nodes that earlier operations have created */
 export function nodesOf(operation: CreateNodes, first: number, workload: Workload): Template[] {
   const { allocatable, label, uniqueLabel } = operation;
-  const source = operation.template ?? { ...nodeDefault, metadata: {} };
+  const source = operation.template ?? readyNode({}, CAPACITY);
   const count = resolveCount(operation.count, workload.params);
   const declaredFeatures = declaredFeaturesOf(workload);
   return objectsOf(source, count, templateValuesOf(operation, workload)).map((node, at) => {
