@@ -7,6 +7,7 @@ import { nodesOf, podsOf } from "../scheduler_perf/templates.ts";
 import {
   type Count,
   type CreatePods,
+  defaultNamespaceOf,
   type Operation,
   resolveCount,
   type Selected,
@@ -78,7 +79,7 @@ class Performance {
       builder.notes.add("schedulerConfigPath is not applied; use --policy");
     }
     for (const [at, operation] of testCase.operations.entries()) {
-      const isKnown = this.#perform(operation, `namespace-${at}`);
+      const isKnown = this.#perform(operation, defaultNamespaceOf(this.#chosen, at));
       this.#atMillis += MILLIS_BETWEEN_OPERATIONS;
       if (isKnown) continue;
       const reason =
