@@ -8,18 +8,18 @@
  */
 import { ProtoWriter } from "../base/protobuf.ts";
 import { ConditionalWriteReader } from "./conditional_write_reader.ts";
-import {
-  appendCheckedDelta,
-  applyCheckedDelta,
-  MIN_DELTA_VALUE_BYTES,
-  resultLengthOf,
-} from "./storage/checked_delta.ts";
+import { appendCheckedDelta, applyCheckedDelta, resultLengthOf } from "./storage/checked_delta.ts";
 import { viewOf } from "./storage/delta.ts";
 import type { Kv } from "./storage/kv.ts";
 import { reusedMemory } from "./storage/large_records.ts";
 import { RecordFields } from "./storage/record.ts";
 
 const HEADER_BYTES = 8;
+/**
+ * A shorter request, such as the renewal of a node's Lease, stays whole. Its delta would save a few
+ * hundred bytes, but add a tenth to the write's CPU time, and use memory that larger values need.
+ */
+const MIN_REQUEST_BYTES = 800;
 /** The upper limit of `--max-request-bytes`. */
 const MAX_VALUE_BYTES = 64 * 1024 * 1024;
 
@@ -44,7 +44,7 @@ export class DeltaTxns {
    * @returns the body, valid until the next call; null if the request has to stay whole
    */
   shorten(request: Uint8Array, kv: Kv): Uint8Array | null {
-    if (request.length < MIN_DELTA_VALUE_BYTES || !this.#request.readsUpdate(request)) return null;
+    if (request.length < MIN_REQUEST_BYTES || !this.#request.readsUpdate(request)) return null;
     const source = this.#sourceIn(kv);
     if (source === null) return null;
     const { valueStart, valueEnd } = this.#request.put;

@@ -44,9 +44,15 @@ Deno.test("only storage version 2 shortens an update, but every version applies 
   assert.equal(drive.machine.takeRebuiltBytes(), valueOf(1).length);
 });
 
+Deno.test("an update of the size of a Lease stays whole", () => {
+  const isShortened = (lines: number) =>
+    withDeltas(valueOf(0, lines)).machine.shortenTxn(update(valueOf(1, lines), 2)) !== null;
+  assert.deepEqual([20, 30].map(isShortened), [false, true]);
+});
+
 Deno.test("outcomes and data equal those of whole requests, whatever is applied in between", () => {
   const step = fc.record({
-    lines: fc.constantFrom(5, 20, 300),
+    lines: fc.constantFrom(5, 30, 300),
     reads: fc.boolean(),
     lease: fc.constantFrom(0n, 0n, 7n, 8n),
     between: fc.constantFrom("", "", "", "put", "delete", "compact"),

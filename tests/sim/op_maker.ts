@@ -88,7 +88,7 @@ export class OpMaker {
   #update(key: string, history: History): KvOp {
     const random = this.#random;
     const value = history.lastChangeOf(key);
-    const size = (key === "o0" ? 2_100 : 400) + random.nextInt(100);
+    const size = (key === "o0" ? 2_100 : 800) + random.nextInt(100);
     const put = { ...this.#put(key), size, prevKv: false };
     return {
       kind: "txn",

@@ -10,7 +10,7 @@ import { applyDelta, DeltaEncoder, isDeltaBetween, viewOf } from "./delta.ts";
 
 const HEADER_BYTES = 8;
 /** A shorter value saves too little for the time. */
-export const MIN_DELTA_VALUE_BYTES = 320;
+const MIN_DELTA_VALUE_BYTES = 320;
 
 const encoder = new DeltaEncoder();
 
