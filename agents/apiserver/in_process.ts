@@ -40,8 +40,8 @@ import type { Verb } from "../api/resource.ts";
  */
 function ownCopy({ resource, subresource, verb }: ApiCall, object: KubeObject): KubeObject {
   if (verb === "create" && subresource === "") return copySharing(resource, object);
-  // Managed fields are replaced instead of changed; those of the stored object need no comparison.
-  const { managedFields } = object.metadata ?? {};
+  // These lists are replaced instead of changed; those of the stored object need no comparison.
+  const { managedFields, ownerReferences } = object.metadata ?? {};
   const isShared = managedFields !== undefined && Object.isFrozen(managedFields);
   const rest = isShared ? unmanaged(object) : object;
   const { metadata, status } = rest;
@@ -49,6 +49,9 @@ function ownCopy({ resource, subresource, verb }: ApiCall, object: KubeObject): 
     ? copySharingItems(rest, resource.rules.sharedLists)
     : { ...rest, metadata: copyJson(metadata), ...(status && { status: copyJson(status) }) };
   if (isShared) copy.metadata.managedFields = managedFields;
+  if (ownerReferences !== undefined && Object.isFrozen(ownerReferences)) {
+    copy.metadata.ownerReferences = ownerReferences;
+  }
   return copy;
 }
 
