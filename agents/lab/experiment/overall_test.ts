@@ -6,7 +6,10 @@ import { overallTable } from "./overall.ts";
 
 Deno.test("each policy has a mean over the workloads, and a geometric mean of its ratios", () => {
   const workloads = [[10, 5, 0, null], [800, 100, 6, 1]].map((values) => ({
-    ...{ figure: FIGURES[0], differences: [], omitsMore: [], bound: null },
+    figure: FIGURES[0],
+    differences: [],
+    omitsMore: [],
+    bound: null,
     estimates: values.map((value) => value === null ? null : estimate([value])),
   }));
   assert.deepEqual(overallTable(workloads, [..."abcd"]).rows, [

@@ -134,10 +134,14 @@ Deno.test("a report states oracles and free preemptions", async () => {
     "export default { oracle: true, order: (j) => j.durationMillis };",
   ]);
   const policies = await Promise.all((await findPolicySources([oracle])).map(describePolicy));
-  const [program, runs] = [await describeProgram(), await runsOf(QUEUE)];
+  const program = await describeProgram();
+  const runs = await runsOf(QUEUE);
   const pageWith = async (costs: object) => {
     const workload = await describeWorkload({
-      ...{ name: "w", demandPercent: null, scale: 1, skippedRows: 0 },
+      name: "w",
+      demandPercent: null,
+      scale: 1,
+      skippedRows: 0,
       source: { kind: "manifests", files: [] },
       trace: { nodes: [], pods: [], costs },
     });

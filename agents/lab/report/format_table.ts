@@ -21,7 +21,8 @@ export function formatTable(comparison: Comparison, isFull = false): string {
   const rows = (isFull ? figures : shownFigures(figures)).map((it): readonly string[] => {
     const marks = marksOf(it, seeds);
     const cells = it.estimates.flatMap((value, at) => {
-      const [text, mark] = [formatEstimate(value), marks[at]];
+      const text = formatEstimate(value);
+      const mark = marks[at];
       if (at === 0 || !hasRanges) return [`${text} ${mark}`.trimEnd()];
       const difference = it.differences[at - 1];
       if (difference === null) return hasEffects ? [text, ""] : [text];

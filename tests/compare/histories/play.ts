@@ -256,7 +256,15 @@ async function startSide(
   const services = { notesService: metrics.service, deadService: ABSENT_SERVICE };
   const site = { client, notes, ...services, podSpec: template("ready-0").spec };
   return {
-    ...{ name: peer.name, client, view, player, reaction, downtime, site, loads, isEarlier },
+    name: peer.name,
+    client,
+    view,
+    player,
+    reaction,
+    downtime,
+    site,
+    loads,
+    isEarlier,
     stop: async () => {
       reaction.stop();
       player.stop();

@@ -102,7 +102,8 @@ function tables() {
 
 Deno.test("tables and the files of earlier commands can be sampled, by whole jobs", async () => {
   const source = tables();
-  const [half, quarter] = ["half", "quarter"].map((name) => `${source.pods}.${name}.cbor`);
+  const half = `${source.pods}.half.cbor`;
+  const quarter = `${source.pods}.quarter.cbor`;
   await sampleCommand(source, 0.5, half);
   const options = { ...WHOLE_TRACE, part: 0.5 };
   await sampleCommand({ kind: "trace", paths: [half], options }, 0.5, quarter);
